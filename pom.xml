@@ -31,6 +31,7 @@
     <arrow.version>19.0.0</arrow.version>
     <caffeine.version>3.2.2</caffeine.version>
     <cuda.version>13.1-9.19-1.5.13</cuda.version>
+    <rocksdb.version>11.8.1</rocksdb.version>
     <lz4.version>1.13.0</lz4.version>
     <zstd.version>1.5.7-28</zstd.version>
     <brotli4j.version>1.24.0</brotli4j.version>
@@ -364,7 +365,15 @@
       <version>${caffeine.version}</version>
     </dependency>
 
-    <!-- CODEC.ENCODE and CODEC.DECODE -->
+    <!-- Stores with ENGINE hybrid or disk -->
+    <dependency>
+      <groupId>org.rocksdb</groupId>
+      <artifactId>rocksdbjni</artifactId>
+      <version>${rocksdb.version}</version>
+      <optional>${optional}</optional>
+    </dependency>
+
+    <!-- CODEC.ENCODE and CODEC.DECODE, and stores with COMPRESSION -->
     <dependency>
       <groupId>at.yawk.lz4</groupId>
       <artifactId>lz4-java</artifactId>

@@ -50,12 +50,12 @@ class ArchitectureTest {
           time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
-          store.arena store.object store.policy store store.index store.hash store.list store.set store.zset store.stream
+          store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream
           store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
           session metrics
-          execution execution.eviction execution.expiry execution.replay execution.dispatch
+          execution execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script persistence.lifecycle replication
           cluster.topology cluster cluster.controller cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent

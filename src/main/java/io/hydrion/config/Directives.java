@@ -8,6 +8,7 @@ import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.config.value.OutputBufferLimits;
 import io.hydrion.config.value.ProtectedAction;
 import io.hydrion.config.value.SavePoint;
+import io.hydrion.config.value.StoreOptions;
 import io.hydrion.config.value.Transport;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -323,6 +324,16 @@ public final class Directives {
           "allkeys-lfu",
           "allkeys-random",
           "noeviction");
+  public static final Directive<String> STORAGE_ENGINE =
+      text("storage-engine", "rocksdb").immutable().hiddenName();
+  public static final Directive<String> TIER_DIRNAME =
+      text("tier-dirname", "tier").immutable().hiddenName();
+  public static final Directive<Long> TIER_MEMORY =
+      bytes("tier-memory", 4 * MIB, LONG_MAX, 48 * MIB).immutable().hiddenName();
+  public static final Directive<StoreOptions.Engine> TIER_EVERY_VALUE =
+      choice("tier-every-value", StoreOptions.Engine.class, "memory", "memory", "hybrid", "disk")
+          .immutable()
+          .hiddenName();
   public static final Directive<Integer> MAXMEMORY_SAMPLES = integer("maxmemory-samples", 1, 64, 5);
   public static final Directive<Integer> MAXMEMORY_EVICTION_TENACITY =
       integer("maxmemory-eviction-tenacity", 0, 100, 10);

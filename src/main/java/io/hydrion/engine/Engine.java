@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.LFU_DECAY_TIME;
 import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
@@ -10,7 +11,9 @@ import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SECURE_DELETE;
 import static io.hydrion.config.Directives.SHARDS;
+import static io.hydrion.config.Directives.TIER_EVERY_VALUE;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.acl.Users;
 import io.hydrion.audit.Actor;
@@ -46,6 +49,8 @@ import io.hydrion.execution.dispatch.UserConnections;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.execution.tier.TierDirectory;
+import io.hydrion.execution.tier.Tiering;
 import io.hydrion.limits.Logins;
 import io.hydrion.limits.RateLimiter;
 import io.hydrion.memory.Heap;
@@ -116,11 +121,13 @@ public final class Engine implements AutoCloseable {
   final DiskPurge purge;
   final ClientLifecycle clients;
   final InfoSources sources;
+  final TierDirectory tierDirectory;
 
   private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
   private final Eviction eviction;
   private final Reclaimer reclaimer;
+  private final Tiering tiering;
   private final Backend backend;
   private volatile Network network = new SocketNetwork();
   private volatile @Nullable Cluster cluster;
@@ -148,7 +155,7 @@ public final class Engine implements AutoCloseable {
       RandomGenerator random,
       Disk disk) {
     tls = new Tls(settings, clock);
-    context = context(settings, clock, random);
+    context = context(settings, clock, random, disk);
     AuditLog audit = context.audit();
     tls.onRefusal(
         (address, reason) ->
@@ -171,6 +178,8 @@ public final class Engine implements AutoCloseable {
     executor.setDirectReclaim(reclaimer);
     transactions = new Transactions(context, executor);
     expiry = new ActiveExpiry(context, executor);
+    tiering = new Tiering(context, executor, eviction, expiry);
+    tierDirectory = new TierDirectory(settings, disk, context.keyspace());
     scripts = new Scripts(context, executor, eviction, cron);
     persistence = persistence(disk, runId);
     replication =
@@ -211,11 +220,15 @@ public final class Engine implements AutoCloseable {
     tables = new TableService(clock, context.budget(), this::makeRoomForRows);
     purge =
         new DiskPurge(
-            () -> expiry.catchUp(cron),
+            () ->
+                expiry
+                    .catchUp(cron)
+                    .thenCombine(completedFuture(tiering.expire()), Boolean::logicalAnd),
             this::migrations,
             events,
             replication,
-            new DatasetPurge(settings, disk, persistence, List.of(Replication.BACKLOG_FILE)));
+            new DatasetPurge(
+                settings, disk, persistence, List.of(Replication.BACKLOG_FILE), tiering::purge));
     clients =
         new ClientLifecycle(
             context,
@@ -239,7 +252,8 @@ public final class Engine implements AutoCloseable {
             replication,
             this::cluster);
     Dispatcher dispatcher =
-        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions, cron);
+        new Dispatcher(
+            context, executor, transactions, pause, eviction, reclaimer, tiering, sessions, cron);
     backend =
         new Backend(
             context,
@@ -282,9 +296,12 @@ public final class Engine implements AutoCloseable {
     }
   }
 
-  private static ServerContext context(Settings settings, Clock clock, RandomGenerator random) {
+  private static ServerContext context(
+      Settings settings, Clock clock, RandomGenerator random, Disk disk) {
     // Not from the generator: its state can be worked out from IDs that clients see.
-    long seed = Long.getLong("hydrion.hash.seed", SeededHash.newSeed());
+    long seed =
+        TierDirectory.savedSeed(settings, disk)
+            .orElseGet(() -> Long.getLong("hydrion.hash.seed", SeededHash.newSeed()));
     Keyspace keyspace =
         new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
@@ -375,6 +392,8 @@ public final class Engine implements AutoCloseable {
                         session.decoder().setBulkLengthMax(settings.get(PROTO_MAX_BULK_LEN))),
         PROTO_MAX_BULK_LEN);
     expiry.start(cron);
+    tiering.start(memoryThread);
+    context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
     startBudget();
     persistence.rdbSaver().start();
@@ -511,6 +530,7 @@ public final class Engine implements AutoCloseable {
 
   /** Starts serving clients, once the dataset has been loaded. */
   public void beginService() {
+    context.keyspace().stores().adoptReopened();
     replication.restore();
     if (context.settings().get(REPLICAOF).isEmpty() && cluster == null) {
       DeclaredStores.apply(context);
@@ -533,6 +553,20 @@ public final class Engine implements AutoCloseable {
     }
   }
 
+  /** Lets the disk tier reopen in place, if the files are going to have all that is in memory. */
+  private void checkpointTierAtEnd() {
+    boolean isLogged = context.journal().log() != null;
+    boolean isSaved =
+        isLogged
+            ? context.flags().diskError() == null
+                && !persistence.durability().aofRewriter().isBeginningLog()
+            : persistence.rdbSaver().changes() == 0 && !context.settings().get(APPENDONLY);
+    if (isSaved && !persistence.loading().isRunning()) {
+      context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);
+      persistence.durability().onEnd(() -> tierDirectory.checkpoint(isLogged));
+    }
+  }
+
   /** Stops all background work and waits for it to end. */
   @Override
   public void close() {
@@ -548,11 +582,14 @@ public final class Engine implements AutoCloseable {
     purge.close();
     events.close();
     tables.close();
+    tiering.close();
     persistence.rdbSaver().close();
+    checkpointTierAtEnd();
     persistence.durability().close();
     pause.close();
     cron.close();
     memoryThread.close();
+    tierDirectory.close();
     context.audit().close();
     context.budget().close();
     context.keyspace().slabs().setZeroing(false);

@@ -19,6 +19,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.io.IOException;
@@ -76,6 +77,8 @@ public final class CommandExecutor {
     CHECK_AGAIN,
     /** Another thread has held its keys for too long; it has not run. */
     BUSY,
+    /** It has to wait for {@link StoreRules#takeWanted}; it has not run. */
+    NEEDS_DISK,
     /** It found no room for {@link Worker#lackingBytes}; it has changed nothing and not replied. */
     NO_MEMORY
   }
@@ -234,6 +237,9 @@ public final class CommandExecutor {
     if (serverFlags.restrictions() != restrictions) {
       locks.release();
       return Outcome.CHECK_AGAIN;
+    } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
+      locks.release();
+      return Outcome.NEEDS_DISK;
     }
     Outcome outcome = invoke(worker, request, handlers[command.id()], worker.out(), true);
     if (!worker.changes().isEmpty()) {
@@ -261,6 +267,8 @@ public final class CommandExecutor {
     try {
       if (serverFlags.restrictions() != restrictions) {
         return Outcome.CHECK_AGAIN;
+      } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
+        return Outcome.NEEDS_DISK;
       }
       outcome = invoke(worker, request, handlers[request.command().id()], worker.out(), true);
     } finally {
@@ -399,6 +407,9 @@ public final class CommandExecutor {
   byte[] offload(Worker worker, Request request) {
     LogTags.Source outer = LogTags.swap(request.session());
     try {
+      if (stores.isUsed()) {
+        worker.storeRules().prefetch(request);
+      }
       awaitAllowed(worker, request);
       worker.timer().calling(request.command());
       invoke(worker, request, handlers[request.command().id()], worker.out());
@@ -462,6 +473,7 @@ public final class CommandExecutor {
     } finally {
       worker.locks().release();
     }
+    stores.all().forEach(store -> worker.storeRules().demote(store, true));
     settle(worker);
     return true;
   }
@@ -475,12 +487,21 @@ public final class CommandExecutor {
   /** Replays a command of an append log, only for its effects on keys. */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
+    if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
+      return;
+    }
     worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
+      if (stores.isUsed()) {
+        worker.storeRules().begin(request);
+      }
       handlers[request.command().id()].handle(request, worker.out());
       if (stores.isUsed()) {
         worker.storeRules().finish(request);
+        worker.storeRules().demote(request);
       }
+    } catch (TierException e) {
+      throw new IOException(e.getMessage(), e);
     } catch (CommandError e) {
       worker.out().error(e.getMessage());
     } catch (StoreFullException e) {
@@ -548,6 +569,9 @@ public final class CommandExecutor {
     }
     if (effects.isKept() && !worker.isNested()) {
       effects.append();
+    }
+    if (stores.isUsed() && !effects.isCollecting()) { // the lanes of a batch only borrow locks
+      worker.storeRules().demote(request);
     }
     if (serverFlags.isWritableReplica()
         && worker.stats().dirty != changes
@@ -671,6 +695,9 @@ public final class CommandExecutor {
       replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
     } catch (CommandError e) {
       replaceReply(session, out, length, drained, e.getMessage());
+    } catch (TierException e) {
+      effects.dropUnfinished();
+      replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);

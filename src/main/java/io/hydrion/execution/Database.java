@@ -12,6 +12,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.store.AggregateValue;
+import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener.Change;
@@ -31,6 +32,7 @@ import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.Bytes;
@@ -105,10 +107,11 @@ public final class Database implements AggregateValue.Owner {
 
   /** Looks up a key to read it: counts a hit or a miss and marks the key as used. */
   public boolean read(Entry entry) {
-    boolean found = peek(entry);
+    boolean found = lookUp(entry, flags.expiresKeys());
     if (found) {
       hit();
       used(entry);
+      decompress(entry);
     } else {
       miss(entry);
     }
@@ -160,6 +163,7 @@ public final class Database implements AggregateValue.Owner {
     boolean found = lookUp(entry, true);
     if (found) {
       used(entry);
+      decompress(entry);
     }
     return found;
   }
@@ -176,7 +180,17 @@ public final class Database implements AggregateValue.Owner {
 
   /** Looks up a key without side effects, except that an expired key is removed. */
   public boolean peek(Entry entry) {
-    return lookUp(entry, flags.expiresKeys());
+    boolean found = lookUp(entry, flags.expiresKeys());
+    if (found) {
+      decompress(entry);
+    }
+    return found;
+  }
+
+  private void decompress(Entry entry) {
+    if (entry.isCompressed()) {
+      worker.storeRules().decompress(request, partition(entry), entry);
+    }
   }
 
   /** An expired key counts as missing, whether or not it is removed. */
@@ -198,6 +212,9 @@ public final class Database implements AggregateValue.Owner {
         entry.absent();
       }
       return false;
+    }
+    if (partition.cold() instanceof ColdKeys cold) {
+      worker.storeRules().load(request, cold, entry);
     }
     if (request.hasFlag(CommandFlags.CHANGES)) {
       partition.beforeChange(entry);
@@ -644,8 +661,12 @@ public final class Database implements AggregateValue.Owner {
 
   /** Removes up to {@code most} expired fields of a key's hash, and returns how many it found. */
   public int sweepFields(Entry entry, int most) {
-    if (!peek(entry)) {
-      return 1;
+    try {
+      if (!peek(entry)) {
+        return 1;
+      }
+    } catch (TierException | StoreFullException e) {
+      return 1; // it is tried again, and must not keep other keys from expiring
     }
     HashValue fields = hash(entry);
     int met = fields.sweep(most);

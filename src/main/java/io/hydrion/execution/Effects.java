@@ -450,6 +450,10 @@ public final class Effects {
     collects = true;
   }
 
+  boolean isCollecting() {
+    return collects;
+  }
+
   /** Moves the effects that another worker has collected into this record. */
   public void takeOver(Effects other) {
     other.endPart();

@@ -120,7 +120,7 @@ public final class EvictionPool {
     for (int database = 0; database < keyspace.databases(); database++) {
       for (int shard = 0; shard < keyspace.shardCount() && isSelected(database); shard++) {
         Partition partition = keyspace.shard(shard).partition(database);
-        int keys = partition == null ? 0 : volatileOnly ? partition.expiring() : partition.size();
+        int keys = partition == null ? 0 : partition.inMemory(volatileOnly);
         if (keys > 0) {
           sum += keys;
           partitions.add(database * keyspace.shardCount() + shard);

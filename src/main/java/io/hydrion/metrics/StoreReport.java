@@ -1,12 +1,16 @@
 package io.hydrion.metrics;
 
 import io.hydrion.config.value.StoreOptions;
+import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The settings and statistics of a store, as STORE.INFO shows them. */
 public final class StoreReport {
@@ -31,6 +35,33 @@ public final class StoreReport {
     for (NamedStore.Count count : NamedStore.Count.values()) {
       fields.put(count.name().toLowerCase(Locale.ROOT), store.counted(count));
     }
+    if (store.isTiered() || store.sumCold(ColdKeys::onDisk) > 0) {
+      fields.put("keys_on_disk", store.sumCold(ColdKeys::onDisk));
+      fields.put("used_disk", store.sumCold(ColdKeys::diskBytes));
+      addTier(store.tier(), fields);
+    }
+    if (options.engine() == StoreOptions.Engine.DISK || store.hasAbsentKeys()) {
+      fields.put("filter_keys", store.sumCold(ColdKeys::absent));
+      fields.put("filter_capacity", store.sumCold(cold -> cold.filter().capacity()));
+      fields.put("filter_bytes", store.sumCold(cold -> cold.filter().bytes()));
+      fields.put(
+          "filter_false_positives_per_million",
+          store.sumCold(cold -> cold.filter().falsePositivesPerMillion())
+              / Math.max(1, store.sumCold(cold -> 1)));
+    }
     return fields;
+  }
+
+  /** Figures of the tier, which all stores share. */
+  private static void addTier(@Nullable DiskTier disk, Map<String, Object> fields) {
+    TierException failure = disk == null ? null : disk.writeFailure();
+    fields.put("tier_status", failure == null ? "ok" : String.valueOf(failure.getMessage()));
+    fields.put("tier_failing", failure == null ? 0L : 1L);
+    fields.put("tier_file_bytes", disk == null ? 0 : disk.fileBytes());
+    fields.put("tier_memory", disk == null ? 0 : disk.engineMemory());
+    for (DiskTier.Count count : DiskTier.Count.values()) {
+      fields.put(
+          "tier_" + count.name().toLowerCase(Locale.ROOT), disk == null ? 0 : disk.counted(count));
+    }
   }
 }

@@ -110,6 +110,9 @@ public final class Session implements LogTags.Source {
   /** Whether its current command is a login that has waited for the back-off. */
   public boolean hasWaitedToLogIn;
 
+  /** Whether its current command has waited for the disk tier. */
+  public boolean hasWaitedForDisk;
+
   /** The memory of the client's watched keys and subscriptions, in bytes. */
   private volatile long namesBytes;
 

@@ -1,5 +1,6 @@
 package io.hydrion.session;
 
+import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener;
 import io.hydrion.store.KeyListeners;
@@ -85,6 +86,13 @@ public final class Watches implements KeyListener {
         && partition.find(entry)
         && entry.hasExpiry()
         && entry.expireAt() <= nowMillis;
+  }
+
+  /** It does not read the disk, which could fail amid a flush: a transaction may abort in vain. */
+  private static boolean mayBeOnDisk(@Nullable Partition partition, Entry entry) {
+    return partition != null
+        && partition.cold() instanceof ColdKeys cold
+        && cold.mayBeAbsent(entry);
   }
 
   private void point(Entry entry, DatabaseKey watched) {
@@ -189,9 +197,12 @@ public final class Watches implements KeyListener {
             (watched, watches) -> {
               if (watched.database() == database) {
                 point(entry, watched);
-                boolean was = before != null && before.find(entry);
-                boolean is = after != null && after.find(entry);
-                boolean live = is && !isExpired(after, entry, nowMillis);
+                boolean was = before != null && before.findInMemory(entry);
+                boolean is = after != null && after.findInMemory(entry);
+                boolean live =
+                    (is && !isExpired(after, entry, nowMillis))
+                        || (!was && mayBeOnDisk(before, entry))
+                        || (!is && mayBeOnDisk(after, entry));
                 for (Watch watch : watches) {
                   if (live || (was && !watch.expired)) {
                     watch.session.watched().setDirty(true);

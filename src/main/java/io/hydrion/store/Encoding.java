@@ -19,7 +19,11 @@ public enum Encoding {
   /** An object's handle of 4 bytes, then the name of its type. */
   HANDLE(6),
   /** Bytes, followed beyond the value's length by a media type: its length (2 bytes) and text. */
-  TYPED(7);
+  TYPED(7),
+  /** The stub of a value that is on disk; see {@link ColdRecord}. */
+  COLD(8),
+  /** A compressed string; see {@link ColdRecord}. */
+  COMPRESSED(9);
 
   private static final Encoding[] BY_ID = new Encoding[16];
 

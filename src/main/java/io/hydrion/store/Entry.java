@@ -138,7 +138,21 @@ public final class Entry {
   }
 
   public boolean isObject() {
-    return (header & 0xf) == ValueType.OBJECT.id();
+    return (header >>> 4 & 0xf) == Encoding.HANDLE.id();
+  }
+
+  /** Whether the record is a stub, whose value is on disk. */
+  public boolean isCold() {
+    return (header >>> 4 & 0xf) == Encoding.COLD.id();
+  }
+
+  public boolean isCompressed() {
+    return (header >>> 4 & 0xf) == Encoding.COMPRESSED.id();
+  }
+
+  /** Whether the value can be used as it is: neither on disk nor compressed. */
+  public boolean isPlain() {
+    return (header >>> 4 & 0xf) < Encoding.COLD.id();
   }
 
   int handle() {
@@ -147,8 +161,9 @@ public final class Entry {
 
   /** The type as clients see it. */
   public String typeName() {
-    return isObject()
-        ? Bytes.string(chunk, valueOffset + Integer.BYTES, valueLength - Integer.BYTES)
+    int name = isCold() ? ColdRecord.STUB_BYTES : Integer.BYTES;
+    return type() == ValueType.OBJECT
+        ? Bytes.string(chunk, valueOffset + name, valueLength - name)
         : type().text();
   }
 
@@ -240,7 +255,12 @@ public final class Entry {
   }
 
   int recordBytes() {
-    return recordBytes(flags(), keyLength, valueLength + trailerLength());
+    return recordBytes(flags(), keyLength, valueBytes());
+  }
+
+  /** The length of the value with its content type. */
+  int valueBytes() {
+    return valueLength + trailerLength();
   }
 
   private int trailerLength() {

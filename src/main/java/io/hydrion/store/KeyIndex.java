@@ -307,8 +307,29 @@ final class KeyIndex {
         visitor.accept(element);
       }
     }
-    long next = cursor | ~(long) mask;
-    return Long.reverse(Long.reverse(next) + 1);
+    return next(cursor, mask);
+  }
+
+  /** The cursor after the bucket at another, in a table with this mask. */
+  static long next(long cursor, int mask) {
+    return Long.reverse(Long.reverse(cursor | ~(long) mask) + 1);
+  }
+
+  /** As {@link #scan(int, long, LongConsumer)}, for the bucket of a table with another mask. */
+  void scan(int slot, long cursor, int mask, LongConsumer visitor) {
+    int bucket = (int) cursor & mask;
+    long at = bucket;
+    do {
+      at =
+          scan(
+              slot,
+              at,
+              element -> {
+                if (home(hash(element), mask) == bucket) {
+                  visitor.accept(element);
+                }
+              });
+    } while (at != 0 && mask(tables[slot]) > mask && (at & mask) == bucket);
   }
 
   /** Passes all elements of a slot to the visitor; the slot must not change meanwhile. */

@@ -4,9 +4,15 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.store.policy.EvictionPolicies;
 import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.tier.Compressor;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
 import java.util.Arrays;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ToLongFunction;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** A database with a name, settings and statistics of its own. Thread-safe. */
@@ -19,6 +25,10 @@ public final class NamedStore {
     /** Writes that were refused because the store was full. */
     REJECTED_WRITES
   }
+
+  private static final Logger LOG = LogManager.getLogger(NamedStore.class);
+
+  private static final int FUTILE_DRAWS_MAX = 32;
 
   private final Keyspace keyspace;
   private final LongAdder[] counts = new LongAdder[Count.values().length];
@@ -37,6 +47,7 @@ public final class NamedStore {
    * @throws IllegalArgumentException if there is no such policy; nothing has changed then
    */
   void define(StoreDefinition next) {
+    Compressor.require(next.options().compression());
     String wanted = policyName(next.options());
     if (!wanted.equals(policyName(options()))) {
       policy = wanted.equals(StoreOptions.AUTOMATIC) ? null : EvictionPolicies.create(wanted);
@@ -82,7 +93,9 @@ public final class NamedStore {
 
   /** The bytes that count towards its MAXMEMORY. */
   public long memory() {
-    return sum(Partition::memory) + overhead();
+    return sum(
+            each -> each.memory() + (each.cold() instanceof ColdKeys cold ? cold.cleanBytes() : 0))
+        + overhead();
   }
 
   long overhead() {
@@ -104,22 +117,172 @@ public final class NamedStore {
     return limit == 0 || memory() <= limit;
   }
 
-  /** Whether it is full, and its policy has nothing to evict. */
-  public boolean refusesWrites() {
-    EvictionPolicy own = policy;
-    return own != null
-        && !isWithinLimit()
-        && (own.scope() == EvictionPolicy.Scope.NONE
-            || (own.scope() == EvictionPolicy.Scope.VOLATILE && sum(Partition::expiring) == 0));
+  /** Whether keys have to be evicted: values cannot leave its memory, or its disk is full. */
+  public boolean isFull() {
+    return isTiered()
+        ? isOverDisk() || (!isWithinLimit() && !hasValuesToDemote())
+        : !isWithinLimit();
+  }
+
+  /** The error for writes if it has no room and cannot make any; else null. */
+  public @Nullable String refusal() {
+    if (isTiered() && !isWithinLimit()) {
+      try {
+        if (keyspace.stores().openTier().disk().writeFailure() instanceof TierException failure) {
+          throw failure;
+        }
+      } catch (TierException failure) {
+        return failure.getMessage();
+      }
+    }
+    EvictionPolicy.Scope scope = keyspace.stores().policy(database).scope();
+    if (scope == EvictionPolicy.Scope.ALL
+        || !isFull()
+        || (scope == EvictionPolicy.Scope.VOLATILE && sum(Partition::expiring) > 0)) {
+      return null;
+    }
+    return "OOM command not allowed when used "
+        + (isOverDisk() ? "disk > 'maxdisk'." : "memory > 'maxmemory'.");
   }
 
   /** Whether a value of this size can stay. A larger one would only empty the store. */
   public boolean canHold(long bytes) {
     StoreOptions options = options();
-    return !isLimited()
-        || options.engine() != StoreOptions.Engine.MEMORY
-        || bytes <= options.maxmemory();
+    if (isTiered()) {
+      return options.maxdisk() == 0 || bytes <= options.maxdisk();
+    }
+    return !isLimited() || bytes <= options.maxmemory();
   }
+
+  // ---- the disk tier
+
+  public boolean isTiered() {
+    return options().engine() != StoreOptions.Engine.MEMORY;
+  }
+
+  /** Null until a store has needed it. */
+  public @Nullable DiskTier tier() {
+    return keyspace.stores().tier() instanceof Stores.Tier tier ? tier.disk() : null;
+  }
+
+  /** Adds up a figure of its partitions' parts on disk, without their locks. */
+  public long sumCold(ToLongFunction<ColdKeys> of) {
+    return sum(each -> each.cold() instanceof ColdKeys cold ? of.applyAsLong(cold) : 0);
+  }
+
+  /** Whether it is so far above its memory that clients have to wait for the disk. */
+  public boolean hasOutrunDisk() {
+    long limit = options().maxmemory();
+    return memory() > limit + limit / 64;
+  }
+
+  public boolean isOverDisk() {
+    long limit = options().maxdisk();
+    return limit > 0 && sumCold(ColdKeys::diskBytes) > limit;
+  }
+
+  /** Whether some of its keys are only on disk. */
+  public boolean hasAbsentKeys() {
+    return sumCold(ColdKeys::absent) > 0;
+  }
+
+  /** Whether it can give up memory without losing a key. */
+  public boolean hasValuesToDemote() {
+    return isTiered() && sum(this::demotable) > 0;
+  }
+
+  /** How many records of a partition could give up memory. */
+  private long demotable(Partition of) {
+    return of.cold() instanceof ColdKeys cold ? cold.demotable(options().engine()) : of.size();
+  }
+
+  /** One of its partitions, in proportion to a weight; null if all have none. */
+  public @Nullable Partition drawPartition(ToLongFunction<Partition> weight) {
+    Partition drawn = null;
+    long rank = ThreadLocalRandom.current().nextLong(Math.max(1, sum(weight)));
+    for (int i = 0; i < keyspace.shardCount() && rank >= 0; i++) {
+      Partition partition = keyspace.shard(i).partition(database);
+      long share = partition == null ? 0 : weight.applyAsLong(partition);
+      drawn = share > 0 ? partition : drawn;
+      rank -= share;
+    }
+    return drawn;
+  }
+
+  /**
+   * Moves values to disk until its memory is down to a target, or the disk is behind. The caller is
+   * between commands, and may hold locks: this waits for none.
+   *
+   * @param takesLarge whether to move collections too that take milliseconds
+   * @return how many bytes it has freed; a failure of the disk shows in {@link #refusal}
+   */
+  public long demote(long targetBytes, long nowMillis, boolean takesLarge) {
+    long freed = 0;
+    long owed = memory() - targetBytes;
+    if (owed <= 0 || !isTiered()) {
+      return 0;
+    }
+    StoreOptions options = options();
+    // Keys that are only on disk are evicted by the bits that they have there.
+    boolean savesBits =
+        options.engine() == StoreOptions.Engine.DISK
+            && options.maxdisk() > 0
+            && sumCold(ColdKeys::diskBytes) > options.maxdisk() / 4 * 3;
+    ColdKeys.Demotion how = demotion(nowMillis, takesLarge, savesBits);
+    try {
+      Stores.Tier tier = keyspace.stores().openTier();
+      for (int futile = 0; freed < owed && futile < FUTILE_DRAWS_MAX; ) {
+        Partition partition = drawPartition(this::demotable);
+        long step = partition == null ? 0 : demoteSome(partition, tier, how);
+        futile = step > 0 ? 0 : futile + 1;
+        freed += step;
+        owed = tier.disk().isBehind() && freed > 0 ? freed : owed;
+      }
+    } catch (TierException e) {
+      LOG.debug("Values stay in memory", e);
+    }
+    return freed;
+  }
+
+  private static long demoteSome(Partition partition, Stores.Tier tier, ColdKeys.Demotion how) {
+    Shard shard = partition.shard();
+    if (!shard.tryLock()) {
+      Thread.yield();
+      return 0;
+    }
+    try {
+      if (partition.isDropped()) {
+        return 0;
+      }
+      ColdKeys cold = partition.cold(tier);
+      long before = partition.memory() + cold.cleanBytes();
+      return cold.demoteSome(how)
+          ? Math.max(1, before - partition.memory() - cold.cleanBytes())
+          : 0;
+    } finally {
+      shard.unlock();
+    }
+  }
+
+  private ColdKeys.Demotion demotion(long nowMillis, boolean takesLarge, boolean savesBits) {
+    StoreOptions options = options();
+    EvictionPolicy by = keyspace.stores().policy(database);
+    return new ColdKeys.Demotion(
+        options.engine(), options.compression(), by, nowMillis, takesLarge, savesBits);
+  }
+
+  /** Moves all its values to disk; true if none is left. All locks are held. */
+  public boolean demoteAll() {
+    boolean isDone = true;
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      if (keyspace.shard(i).partition(database) instanceof Partition partition) {
+        isDone &= keyspace.stores().demoteAll(partition, demotion(Long.MAX_VALUE, true, false));
+      }
+    }
+    return isDone;
+  }
+
+  // ---- statistics
 
   public void count(Count what) {
     counts[what.ordinal()].increment();

@@ -8,11 +8,13 @@ import io.hydrion.store.arena.DefragStep;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
+import io.hydrion.store.tier.TierKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.BitSet;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -38,6 +40,8 @@ public final class Partition {
 
   /** A random key is drawn from at least this many, if there are that many. */
   private static final int RANDOM_SAMPLE = 16;
+
+  private static final int KEYS_PER_DISK_BUCKET = 8;
 
   private final Shard shard;
 
@@ -66,6 +70,10 @@ public final class Partition {
 
   private int size;
   private long memory;
+
+  /** Null until a value goes to disk. */
+  private volatile @Nullable ColdKeys cold;
+
   private final SizeHistogram sizes = new SizeHistogram();
   private int newer;
   private boolean isDropped;
@@ -93,7 +101,52 @@ public final class Partition {
 
   /** The number of keys, including expired ones that have not been removed yet. */
   public int size() {
-    return size;
+    return size + (cold instanceof ColdKeys disk ? disk.absent() : 0);
+  }
+
+  /** The same without those that are only on disk, of all keys or of those with an expiry. */
+  public int inMemory(boolean volatileOnly) {
+    return volatileOnly ? expiries.size() : size;
+  }
+
+  /** Its part on disk; null if there is none. */
+  public @Nullable ColdKeys cold() {
+    return cold;
+  }
+
+  /** As above, created if missing. */
+  ColdKeys cold(Stores.Tier tier) {
+    ColdKeys there = cold;
+    return there != null ? there : attach(tier, tier.disk().newId());
+  }
+
+  ColdKeys attach(Stores.Tier tier, long id) {
+    ColdKeys made = new ColdKeys(this, shard, tier, id);
+    cold = made;
+    return made;
+  }
+
+  /** Whether the caller holds its lock. */
+  public boolean isHeld() {
+    return shard.isHeld();
+  }
+
+  Shard shard() {
+    return shard;
+  }
+
+  /** Whether the disk has a record as it is. */
+  boolean isOnDisk(Entry entry) {
+    return cold instanceof ColdKeys disk && disk.bodyLength(entry) >= 0;
+  }
+
+  /** Lends a record to a consumer with its value, wherever that is; it stays as it is. */
+  public void withValue(Entry entry, BiConsumer<Partition, Entry> to) {
+    if (entry.isCold()) {
+      requireNonNull(cold).open(entry, (from, record) -> from.withValue(record, to));
+    } else {
+      to.accept(this, entry.isCompressed() ? ColdRecord.decompressed(entry) : entry);
+    }
   }
 
   /** How many values there are of each size. */
@@ -103,17 +156,17 @@ public final class Partition {
 
   /** How many keys have an expiry. */
   public int expiring() {
-    return expiries.size();
+    return expiries.size() + (cold instanceof ColdKeys disk ? disk.absentExpiring() : 0);
   }
 
   /** How many hashes have fields with an expiry. */
   public int fieldExpiring() {
-    return fieldExpiries.size();
+    return fieldExpiries.size() + (cold instanceof ColdKeys disk ? disk.absentFieldExpiring() : 0);
   }
 
   /** How many values only Redis 8.8 and later can read. */
   public int newer() {
-    return newer;
+    return newer + (cold instanceof ColdKeys disk ? disk.absentNewer() : 0);
   }
 
   /** Records whether only Redis 8.8 and later can read an entry's value. */
@@ -304,8 +357,16 @@ public final class Partition {
     return of == null ? 0 : prefetcher.prefetch(of, root, hashes, from, to, places);
   }
 
-  /** Looks up the entry's key and points the entry at its record, or at none. */
+  /**
+   * Looks up the entry's key and points the entry at its record, or at none. The record may not
+   * {@linkplain Entry#isPlain have its value}. A key that is only on disk is read, and gets a stub.
+   */
   public boolean find(Entry entry) {
+    return findInMemory(entry) || (cold instanceof ColdKeys disk && disk.find(entry));
+  }
+
+  /** As {@link #find}, without the keys that are only on disk. */
+  public boolean findInMemory(Entry entry) {
     assert shard.isHeld();
     return keys.find(entry.slot & slotMask, entry);
   }
@@ -404,6 +465,23 @@ public final class Partition {
       boolean keep) {
     assert shard.isHeld();
     beforeChange(entry);
+    if (keep && entry.exists() && !entry.isPlain()) {
+      throw new IllegalStateException("the value has not been loaded");
+    } else if (cold instanceof ColdKeys disk) {
+      disk.store(entry, () -> place(entry, layout, n, expireAt, fieldsExpireAt, access, keep));
+    } else {
+      place(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
+    }
+  }
+
+  private void place(
+      Entry entry,
+      int layout,
+      int n,
+      long expireAt,
+      long fieldsExpireAt,
+      int access,
+      boolean keep) {
     int flags = Entry.flagsFor(entry.keyLength, n, expireAt, fieldsExpireAt) | epochs;
     int bytes = Entry.recordBytes(flags, entry.keyLength, n);
     if (bytes < 0 || bytes > Arena.BLOCK_MAX) {
@@ -597,11 +675,14 @@ public final class Partition {
     if (shard.isListening() && entry.exists()) {
       shard.captureForSnapshot(this, entry);
     }
+    if (cold instanceof ColdKeys disk && entry.exists()) {
+      disk.beforeChange(entry);
+    }
   }
 
   /** Passes the record of an entry's key to a snapshot, if it exists and has not been taken. */
   public void captureKey(int snapshot, Entry entry) {
-    if (find(entry)) {
+    if (findInMemory(entry)) {
       shard.captureForSnapshot(snapshot, this, entry);
     }
     entry.clear();
@@ -623,6 +704,9 @@ public final class Partition {
   public void delete(Entry entry) {
     assert shard.isHeld();
     beforeChange(entry);
+    if (cold instanceof ColdKeys disk) {
+      disk.beforeDelete(entry);
+    }
     setNewer(entry, false);
     int local = entry.slot & slotMask;
     assert keys.at(local, entry.position) == entry.element();
@@ -665,6 +749,9 @@ public final class Partition {
 
   /** Frees all memory of a dropped partition. */
   void free() {
+    if (cold instanceof ColdKeys disk) {
+      disk.free();
+    }
     objects.clear();
     arena.clear();
     ownArenas.forEach(Arena::clear);
@@ -690,6 +777,9 @@ public final class Partition {
     keys.relocate(local, step);
     expiries.relocate(local, step);
     fieldExpiries.relocate(local, step);
+    if (cold instanceof ColdKeys disk) {
+      disk.relocateTables(local, step);
+    }
   }
 
   /** Moves a record out of a chunk that is being evacuated. For snapshots that is no change. */
@@ -708,16 +798,20 @@ public final class Partition {
     if (entry.hasFieldExpiry()) {
       fieldExpiries.replace(local, old, moved);
     }
+    if (cold instanceof ColdKeys disk) {
+      disk.relocated(local, old, moved);
+    }
     load(entry, entry.slot, moved);
   }
 
   // ---- scans and samples
 
   /** Points the entry at the record of an index element of a slot. */
-  private void load(Entry entry, int slot, long element) {
+  Entry load(Entry entry, int slot, long element) {
     int address = KeyIndex.address(element);
     entry.load(arena.chunk(address), arena.offset(address), element);
     entry.slot = slot;
+    return entry;
   }
 
   void loadWithPosition(Entry entry, int slot, long element) {
@@ -725,7 +819,10 @@ public final class Partition {
     entry.position = keys.positionOf(slot & slotMask, element);
   }
 
-  /** Receives each key of a scan; must not change the partition. */
+  /**
+   * Receives each key of a scan; must not change the partition. A record may not {@linkplain
+   * #withValue have its value}, nor be in the partition.
+   */
   @FunctionalInterface
   public interface Visitor {
     void visit(Entry entry);
@@ -737,13 +834,23 @@ public final class Partition {
    */
   public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
     assert shard.isHeld();
-    return keys.scan(
-        slot & slotMask,
-        cursor,
-        element -> {
-          load(entry, slot, element);
-          visitor.visit(entry);
-        });
+    int local = slot & slotMask;
+    LongConsumer visiting = element -> visitor.visit(load(entry, slot, element));
+    if (!(cold instanceof ColdKeys disk) || disk.absent(slot) == 0) {
+      return keys.scan(local, cursor, visiting);
+    }
+    // A bucket is a range of hashes, the same in memory and on disk, so no key slips between them.
+    int buckets = Math.max(1, Math.max(disk.absent(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
+    int mask = Integer.highestOneBit(buckets) - 1;
+    long from = Integer.toUnsignedLong(Integer.reverse((int) cursor & mask));
+    keys.scan(local, cursor, mask, visiting);
+    disk.scanAbsent(slot, from, from + TierKey.ORDERS / (mask + 1), stub -> visit(visitor, stub));
+    return KeyIndex.next(cursor, mask);
+  }
+
+  private static boolean visit(Visitor visitor, Entry entry) {
+    visitor.visit(entry);
+    return true;
   }
 
   /**
@@ -769,21 +876,32 @@ public final class Partition {
   /** Passes all keys of a slot to the visitor. */
   public void forEach(int slot, Entry entry, Visitor visitor) {
     assert shard.isHeld();
-    keys.forEach(
-        slot & slotMask,
-        element -> {
-          load(entry, slot, element);
-          visitor.visit(entry);
-        });
+    keys.forEach(slot & slotMask, element -> visitor.visit(load(entry, slot, element)));
+    if (cold instanceof ColdKeys disk && disk.absent(slot) > 0) {
+      disk.scanAbsent(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
+    }
   }
 
   /** The number of keys in a slot. */
   public int slotSize(int slot) {
-    return keys.size(slot & slotMask);
+    return keys.size(slot & slotMask) + (cold instanceof ColdKeys disk ? disk.absent(slot) : 0);
   }
 
   /**
-   * Points the entry at a random key, with roughly equal probability.
+   * Points the entry at a random key, with roughly equal probability, as a {@link Visitor} sees it.
+   *
+   * @return false when there is none
+   */
+  public boolean random(Entry entry, RandomGenerator random) {
+    if (cold instanceof ColdKeys disk && disk.absent() > 0 && random.nextInt(size()) >= size) {
+      disk.random(entry, random);
+      return true;
+    }
+    return random(entry, random, false);
+  }
+
+  /**
+   * Points the entry at a random key in memory, with roughly equal probability.
    *
    * @param volatileOnly whether only keys with an expiry are wanted
    * @return false when there is none
@@ -935,7 +1053,10 @@ public final class Partition {
       to.setAccess(access);
       if (!to.isString()) {
         sizes.change(to.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, to));
+      } else if (!to.isPlain()) {
+        sizes.change(ValueType.STRING, n, ColdRecord.size(to));
       }
+      setNewer(to, from.isNewer());
       return;
     }
     AggregateValue value = AggregateValue.of(fromPartition, from);

@@ -120,7 +120,7 @@ final class PartitionDefrag {
   private void advanceLarge(DefragStep step) {
     byte[] key = largeKeys.element();
     boolean isLinked =
-        partition.find(entry.key(key, 0, key.length, partition.seed())) && entry.isLinked();
+        partition.findInMemory(entry.key(key, 0, key.length, partition.seed())) && entry.isLinked();
     Arena blocks = isLinked ? partition.arenaOf(entry) : partition.arena();
     boolean isMovable = blocks != partition.arena() && !blocks.isReadInPlace();
     if (large == null && isMovable && blocks.beginEvacuation(effort)) {

@@ -43,6 +43,9 @@ public final class SampledKey implements EvictionPolicy.Key {
 
   @Override
   public long bytes() {
+    if (entry.isCold()) {
+      return entry.blockBytes() + ColdRecord.bodyLength(entry);
+    }
     return partition == null ? 1 : entry.blockBytes() + partition.bytesOutside(entry);
   }
 }

@@ -172,13 +172,13 @@ public final class Shard extends ShardLock {
     }
   }
 
-  /** Passes a record to a snapshot, unless that has taken it. */
+  /** Passes a record to a snapshot, unless that has taken it, or will read it from disk. */
   void captureForSnapshot(int snapshot, Partition partition, Entry entry) {
     int epoch = Entry.FIRST_EPOCH << snapshot;
     SnapshotListener listener = listeners[snapshot];
     if (listener != null
         && (entry.epochsBehind(partition.epochs()) & epoch) != 0
-        && listener.take(partition, entry)) {
+        && (partition.isOnDisk(entry) || listener.take(partition, entry))) {
       entry.flipFlag(epoch);
     }
   }

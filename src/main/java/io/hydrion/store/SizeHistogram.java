@@ -28,6 +28,7 @@ final class SizeHistogram {
       case PACKED -> Bytes.getShort(entry.chunk, entry.valueOffset);
 
       case HANDLE -> NONE;
+      case COLD, COMPRESSED -> ColdRecord.size(entry);
       case RAW, TYPED, INT, EDITED -> entry.valueLength;
     };
   }

@@ -5,11 +5,16 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.RedisPolicy;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +30,14 @@ public final class Stores {
   /** Stores get numbers from here on even with fewer plain databases, as in a cluster. */
   private static final int FIRST_NUMBER = 16;
 
+  /** The disk below all stores with ENGINE hybrid or disk. */
+  public record Tier(DiskTier disk, ColdRecord.Serializer serializer) {}
+
+  /** Receives the part of a partition that is on disk. */
+  public interface ColdVisitor {
+    void visit(int database, ColdKeys cold);
+  }
+
   private final Keyspace keyspace;
   private final int plain;
   private final int capacity;
@@ -37,6 +50,19 @@ public final class Stores {
   private volatile int databases;
   private volatile boolean isUsed;
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
+
+  private volatile @Nullable Tier tier;
+  private volatile Supplier<Tier> opener =
+      () -> {
+        throw new TierException("does not exist", null);
+      };
+  private volatile StoreOptions.Engine forcedEngine = StoreOptions.Engine.MEMORY;
+
+  /** The databases whose keys have come back from disk, and are skipped in the files. */
+  private final Set<Integer> reopened = ConcurrentHashMap.newKeySet();
+
+  /** The databases between which keys have been copied or moved since the start. */
+  private final Set<Integer> sharing = ConcurrentHashMap.newKeySet();
 
   Stores(Keyspace keyspace, int plain) {
     this.keyspace = keyspace;
@@ -121,7 +147,12 @@ public final class Stores {
 
   /** The bytes that the stores hold besides their keys. */
   public long overhead() {
-    return all.stream().mapToLong(NamedStore::overhead).sum();
+    long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum()};
+    if (tier instanceof Tier open) {
+      sum[0] += open.disk.engineMemory() + open.disk.tombstoneMemory();
+      forEachCold((database, cold) -> sum[0] += cold.overhead());
+    }
+    return sum[0];
   }
 
   /** The policy of maxmemory-policy. */
@@ -245,6 +276,112 @@ public final class Stores {
 
   synchronized void dropLoaded() {
     Arrays.fill(byDatabase, capacity, 2 * capacity, null);
+    reopened.clear();
+  }
+
+  // ---- the disk tier
+
+  /** Null until a store has needed it. */
+  public @Nullable Tier tier() {
+    return tier;
+  }
+
+  /**
+   * The tier, opened if necessary, which takes about a second.
+   *
+   * @throws TierException if that fails
+   */
+  public Tier openTier() {
+    Tier open = tier;
+    if (open == null) {
+      open = opener.get();
+      tier = open;
+    }
+    return open;
+  }
+
+  /** Sets what gives the tier: the same at each call. */
+  public void setOpener(Supplier<Tier> value) {
+    opener = value;
+  }
+
+  /** Visits all that is on disk, without locks. */
+  public void forEachCold(ColdVisitor visitor) {
+    for (int database = 0; database < databases; database++) {
+      for (int i = 0; i < keyspace.shardCount(); i++) {
+        Partition partition = keyspace.shard(i).partition(database);
+        if (partition != null && partition.cold() instanceof ColdKeys cold) {
+          visitor.visit(database, cold);
+        }
+      }
+    }
+  }
+
+  /** The engine to which all values go after each command, for tests. */
+  public StoreOptions.Engine forcedEngine() {
+    return forcedEngine;
+  }
+
+  public void force(StoreOptions.Engine engine) {
+    forcedEngine = engine;
+    isUsed = isUsed || engine != StoreOptions.Engine.MEMORY;
+  }
+
+  /** Moves all values of a partition to disk; true if none is left. Its lock is held. */
+  public boolean demoteAll(Partition partition, ColdKeys.Demotion how) {
+    return partition.cold(openTier()).demoteAll(how) == 0;
+  }
+
+  /** Records that keys pass between two databases. */
+  public void share(int one, int other) {
+    if (one != other) {
+      sharing.addAll(List.of(one, other));
+    }
+  }
+
+  /** Whether the log may have commands that use both this database and another. */
+  public boolean hasSharedKeys(int database) {
+    return sharing.contains(database);
+  }
+
+  /** Takes a partition's keys from an earlier run's tier, and returns how many there are. */
+  public synchronized int reopen(Tier from, int database, int shardIndex, long id) {
+    if (database >= capacity) {
+      throw new IllegalArgumentException("there is no database " + database);
+    }
+    Shard shard = keyspace.shard(shardIndex);
+    databases = Math.max(databases, database + 1);
+    reopened.add(database);
+    from.disk.reserveIds(id);
+    shard.lock();
+    try {
+      ColdKeys cold = shard.partitionForWrite(capacity + database).attach(from, id);
+      cold.reopen();
+      return cold.onDisk();
+    } finally {
+      shard.unlock();
+    }
+  }
+
+  /** Whether the keys of a database in the files are to be skipped. */
+  public boolean isReopened(int database) {
+    return !reopened.isEmpty() && reopened.contains(database);
+  }
+
+  /** Puts the keys from {@link #reopen} in their places, once the files have been loaded. */
+  public void adoptReopened() {
+    for (int database : reopened) {
+      keyspace.locks().lock(keyspace.allShards());
+      try {
+        for (int i = 0; i < keyspace.shardCount(); i++) {
+          keyspace.shard(i).swap(database, capacity + database);
+          keyspace.shard(i).drop(capacity + database);
+        }
+      } finally {
+        keyspace.locks().unlock(keyspace.allShards());
+      }
+    }
+    reopened.clear();
   }
 
   private void index() {

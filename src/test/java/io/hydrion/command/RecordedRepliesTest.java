@@ -10,30 +10,39 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.AfterParameterizedClassInvocation;
+import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** All transcripts are answered as {@link RecordedReplies}; this needs no other server. */
+@ParameterizedClass
+@ValueSource(strings = {"memory", "hybrid", "disk"})
 class RecordedRepliesTest {
+  /** Where all values go after each command. */
+  @Parameter String engine;
+
   private static Hydrion server;
 
-  @BeforeAll
-  static void start() throws Exception {
+  @BeforeParameterizedClassInvocation
+  static void start(String engine) throws Exception {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
     server =
         Hydrion.start(
             config
                 .set("io-threads", "1") // so that it sees connections end and begin in their order
                 .set("enable-protected-configs", "yes")
+                .set("tier-every-value", engine)
                 .set("enable-debug-command", "yes")
                 .build());
   }
 
-  @AfterAll
+  @AfterParameterizedClassInvocation
   static void stop() {
     server.close();
   }

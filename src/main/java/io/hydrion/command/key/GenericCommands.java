@@ -142,14 +142,18 @@ public final class GenericCommands {
     if (stores.options(from).persists() != stores.options(to).persists()) {
       throw new CommandError("ERR only one of the stores is persisted: use DUMP and RESTORE");
     }
+    stores.share(from, to);
   }
 
   /** As above, for one key, which a full store takes only if it can evict. */
   private static void requireTarget(Request request, int from, int to) {
     requireCompatible(request, from, to);
     NamedStore target = request.keyspace().stores().of(to);
-    if (from != to && target != null && !request.isReplaying() && target.refusesWrites()) {
-      throw new CommandError(Errors.OUT_OF_MEMORY);
+    if (from != to
+        && target != null
+        && !request.isReplaying()
+        && target.refusal() instanceof String error) {
+      throw new CommandError(error);
     }
   }
 

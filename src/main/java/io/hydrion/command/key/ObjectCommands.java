@@ -99,7 +99,7 @@ public final class ObjectCommands {
     return switch (entry.encoding()) {
       case INT -> "int";
       case RAW, TYPED -> entry.valueLength() <= EMBEDDED_MAX ? "embstr" : "raw";
-      case EDITED, HANDLE -> "raw";
+      case EDITED, HANDLE, COLD, COMPRESSED -> "raw";
       case INTEGERS -> "intset";
       case PACKED, LINKED -> encodingOfCollection(request, entry);
     };

@@ -142,7 +142,7 @@ public final class ScanCommands {
       request.beginStep(shard.index());
       try {
         Partition partition = shard.partition(request.db().index());
-        if (partition != null && partition.random(entry, request.random(), false)) {
+        if (partition != null && partition.random(entry, request.random())) {
           byte[] key = entry.copyKey();
           entry.key(key, 0, key.length, keyspace.seed());
           if (!keyspace.isHidden(entry.slot()) && request.db().peek(entry)) {

@@ -85,6 +85,10 @@ final class DatasetDigest {
 
   /** Adds a value and whether it expires. */
   void value(Partition partition, Entry entry) {
+    partition.withValue(entry, this::plainValue);
+  }
+
+  private void plainValue(Partition partition, Entry entry) {
     mixInt(typeNumber(entry.type()));
     switch (entry.type()) {
       case SET -> ((SetValue) AggregateValue.of(partition, entry)).forEach(this::join);

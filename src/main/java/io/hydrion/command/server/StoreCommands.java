@@ -15,7 +15,11 @@ import io.hydrion.execution.Request;
 import io.hydrion.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +60,13 @@ public final class StoreCommands {
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns the settings and statistics of a store.")
-              .run(StoreCommands::info));
+              .run(StoreCommands::info),
+          row("STORE.FILTER", 3, "server", "1.0.0", STALE, "name key")
+              .acl("keyspace", "dangerous")
+              .tips("nondeterministic_output")
+              .complexity("O(1)")
+              .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
+              .run(StoreCommands::filter));
 
   private StoreCommands() {}
 
@@ -121,6 +131,22 @@ public final class StoreCommands {
     for (NamedStore store : all) {
       out.bulk(store.definition().name());
       out.integer(store.database());
+    }
+  }
+
+  private static void filter(Request request, RespWriter out) {
+    int database = named(request).database();
+    Entry key = request.key(2);
+    Shard shard = request.keyspace().shardOfSlot(key.slot());
+    request.beginStep(shard.index());
+    try {
+      boolean mayHave =
+          shard.partition(database) instanceof Partition partition
+              && partition.cold() instanceof ColdKeys cold
+              && cold.mayBeAbsent(key);
+      out.integer(mayHave ? 1 : 0);
+    } finally {
+      request.endStep(shard.index());
     }
   }
 

@@ -123,7 +123,7 @@ final class CommandPreconditions {
       return null;
     }
     if (!makeRoom(session, worker, request)) {
-      return reject(session, worker, command, Errors.OUT_OF_MEMORY);
+      return reject(session, worker, command, eviction.refusal(session.database()));
     }
     error = writeError(request);
     if (error != null) {

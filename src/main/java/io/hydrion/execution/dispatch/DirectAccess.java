@@ -176,6 +176,9 @@ public final class DirectAccess {
         worker.storeRules().finish(worker.request());
       }
       worker.effects().append();
+      if (keyspace.stores().isUsed()) {
+        worker.storeRules().demote(worker.request());
+      }
       position = worker.effects().takePosition();
       ServerFlags flags = context.flags();
       if (flags.holdsReplies() && flags.holds(InternalSession.SESSION, isChange)) {

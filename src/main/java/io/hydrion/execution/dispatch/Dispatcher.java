@@ -13,6 +13,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.execution.tier.Tiering;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
@@ -36,6 +37,7 @@ public final class Dispatcher {
   private final Eviction eviction;
   private final Sessions sessions;
   private final Reclaimer reclaimer;
+  private final Tiering tiering;
   private final CommandPreconditions preconditions;
 
   public Dispatcher(
@@ -45,6 +47,7 @@ public final class Dispatcher {
       Pause pause,
       Eviction eviction,
       Reclaimer reclaimer,
+      Tiering tiering,
       Sessions sessions,
       Scheduler timers) {
     this.context = context;
@@ -52,6 +55,7 @@ public final class Dispatcher {
     this.eviction = eviction;
     this.reclaimer = reclaimer;
     this.sessions = sessions;
+    this.tiering = tiering;
     serverFlags = context.flags();
     preconditions =
         new CommandPreconditions(
@@ -148,17 +152,21 @@ public final class Dispatcher {
   private void run(Session session, Worker worker, byte[] a, int i) {
     CommandSpec command = worker.prefetch().command(i);
     Request request = point(session, worker, a, i, command);
-    if (command != null
-        && isUnrestricted(session, command, request)
-        && executor.run(worker, request, 0) == CommandExecutor.Outcome.DONE) {
-      return;
+    if (command != null && isUnrestricted(session, command, request)) {
+      CommandExecutor.Outcome outcome = executor.run(worker, request, 0);
+      if (outcome == CommandExecutor.Outcome.DONE) {
+        return;
+      } else if (outcome == CommandExecutor.Outcome.NEEDS_DISK) {
+        awaitDisk(session, worker, a, i);
+        return;
+      }
     }
     RespWriter out = worker.out();
     out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
     runChecked(session, worker, a, i, command);
     Throttle.end(session);
-    if (asks && !session.isInTransaction()) {
+    if (asks && !session.isInTransaction() && session.halt() != Session.Halt.POSTPONED) {
       session.setAsking(false); // it holds for one command or transaction
     }
     session.replies().endReply();
@@ -190,6 +198,19 @@ public final class Dispatcher {
     return command != null
         && isUnrestricted(session, command, point(session, worker, a, i, command))
         && executor.joinLongTurn(worker, worker.request());
+  }
+
+  /** Postpones a command until its keys are in memory, with those of the rest of its batch. */
+  private void awaitDisk(Session session, Worker worker, byte[] a, int i) {
+    for (int next = i + 1; next < worker.batch().count(); next++) {
+      CommandSpec command = worker.prefetch().command(next);
+      if (command == null || command.name().equals("select")) {
+        break;
+      } else if (command.accepts(worker.batch().argc(next))) {
+        worker.storeRules().wantAhead(point(session, worker, a, next, command));
+      }
+    }
+    tiering.postpone(session, worker.storeRules().takeWanted());
   }
 
   /** Whether a command needs none of the preconditions. */
@@ -250,6 +271,10 @@ public final class Dispatcher {
             preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
             return;
           }
+        }
+        case NEEDS_DISK -> {
+          awaitDisk(session, worker, a, i);
+          return;
         }
         case CHECK_AGAIN -> {}
       }

@@ -13,6 +13,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -110,7 +111,9 @@ public final class Eviction {
   /** Whether a write of about this size into a database needs no eviction. */
   public boolean isWithinLimit(int database, long bytes) {
     NamedStore store = stores.of(database);
-    return isWithinLimit() && (store == null || (store.isWithinLimit() && store.canHold(bytes)));
+    return isWithinLimit()
+        && (store == null
+            || (store.isWithinLimit() && !store.isOverDisk() && store.canHold(bytes)));
   }
 
   /**
@@ -121,8 +124,8 @@ public final class Eviction {
     NamedStore store = stores.of(database);
     return isWithinLimit(database, 0)
         || (!flags.isImporting()
-            && (isWithinLimit() || victims(database) != null)
-            && (store == null || !store.refusesWrites()));
+            && (isWithinLimit() || victims(database) != null || (store != null && store.isTiered()))
+            && (store == null || store.refusal() == null));
   }
 
   /**
@@ -148,7 +151,9 @@ public final class Eviction {
       }
     }
     NamedStore own = database < 0 ? null : stores.of(database);
-    return chosen == null && own != null && evictableBytes(own) > 0 ? own.ownPolicy() : chosen;
+    return chosen == null && own != null && !own.hasValuesToDemote() && evictableBytes(own) > 0
+        ? own.ownPolicy()
+        : chosen;
   }
 
   private long evictableBytes(NamedStore store) {
@@ -189,7 +194,7 @@ public final class Eviction {
     shrinking.set(false);
     boolean unused = makeRoom(shrinker);
     for (NamedStore store : stores.all()) {
-      unused = store.isWithinLimit() || makeRoomIn(shrinker, store, 0);
+      unused = makeRoomIn(shrinker, store, 0);
     }
     shrinker.forgetValues();
     Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
@@ -222,12 +227,38 @@ public final class Eviction {
   }
 
   private boolean makeRoomIn(Worker worker, NamedStore store, long addedBytes) {
-    if (store.isWithinLimit()) {
-      return true;
+    if (store.refusal() != null) {
+      return !flags.expiresKeys() && !store.isTiered() && !flags.isImporting();
+    } else if (!store.isFull() || (store.isTiered() && store.hasAbsentKeys())) {
+      return true; // those are evicted off the event loop
     }
-    BooleanSupplier isNeeded = () -> !store.isWithinLimit() && flags.expiresKeys();
+    BooleanSupplier isNeeded = () -> store.isFull() && flags.expiresKeys();
     return !flags.isImporting()
         && (evict(worker, store.ownPolicy(), 2 * addedBytes, isNeeded) || !isNeeded.getAsBoolean());
+  }
+
+  /** The error for a write into a database for which there is no room. */
+  public String refusal(int database) {
+    NamedStore store = stores.of(database);
+    return store != null && store.refusal() instanceof String error ? error : Errors.OUT_OF_MEMORY;
+  }
+
+  /** Moves values of any stores to disk, which costs no key; false if there are too few. */
+  private boolean demote(long bytes, @Nullable BooleanSupplier isNeeded) {
+    long owed = Math.max(bytes, isNeeded == null ? 1 : budget.charged() - budget.limit());
+    for (NamedStore store : stores.all()) {
+      if (store.isTiered() && owed > 0) {
+        owed -= store.demote(store.memory() - owed, context.clock().millis(), true);
+      }
+    }
+    return owed <= 0;
+  }
+
+  /** Evicts a key that has been looked up, between {@link CommandExecutor#begin} and its end. */
+  public void evict(Database db, Entry key) {
+    db.signalEvicted(key);
+    db.partition(key).delete(key);
+    evictedKeys.increment();
   }
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
@@ -265,6 +296,9 @@ public final class Eviction {
   private boolean evictForServer(
       Worker worker, int database, long bytes, @Nullable BooleanSupplier isNeeded) {
     for (int tries = stores.all().size() + 2; tries > 0; tries--) {
+      if (stores.isUsed() && policyFor(-1) == null && demote(bytes, isNeeded)) {
+        return true;
+      }
       EvictionPolicy policy = policyFor(database);
       if (policy == null || evict(worker, policy, bytes, isNeeded)) {
         return policy != null;
@@ -374,7 +408,7 @@ public final class Eviction {
     try {
       Partition partition = shard.partition(pool.drawnDatabase());
       boolean volatileOnly = policy.scope() != Scope.ALL;
-      if (partition == null || (volatileOnly ? partition.expiring() : partition.size()) == 0) {
+      if (partition == null || partition.inMemory(volatileOnly) == 0) {
         pool.recount();
       } else if (samples(policy) > 0) {
         partition.sample(
@@ -433,11 +467,9 @@ public final class Eviction {
       Database db = logger.request().db();
       int selected = db.index();
       db.select(candidate.database);
-      db.signalEvicted(key);
+      evict(db, key);
       db.select(selected);
-      partition.delete(key);
-      evictedKeys.increment();
-      return before - shard.memory();
+      return Math.max(0, before - shard.memory());
     } finally {
       executor.end(worker);
     }

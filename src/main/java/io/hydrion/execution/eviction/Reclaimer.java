@@ -142,7 +142,7 @@ public final class Reclaimer implements DirectReclaim {
     slabs.trim();
     BufferPool.trim();
     largeRequests.tick();
-    if (!context.keyspace().stores().all().stream().allMatch(NamedStore::isWithinLimit)) {
+    if (context.keyspace().stores().all().stream().anyMatch(NamedStore::isFull)) {
       eviction.shrinkSoon();
     }
     warnIfHeapIsTheLimit();

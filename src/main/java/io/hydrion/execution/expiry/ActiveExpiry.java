@@ -53,6 +53,11 @@ public final class ActiveExpiry {
     active = value;
   }
 
+  /** Whether expired keys are to be removed without a command. */
+  public boolean isActive() {
+    return active && suspensions.get() == 0 && flags.expiresKeys();
+  }
+
   /** Stops or resumes all cycles (DEBUG PAUSE-CRON). */
   public void setPaused(boolean value) {
     isPaused = value;
@@ -129,7 +134,7 @@ public final class ActiveExpiry {
     if (active && suspensions.get() == 0 && flags.expiresLocalKeys()) {
       expireLocalKeys();
     }
-    if (!active || suspensions.get() > 0 || !flags.expiresKeys()) {
+    if (!isActive()) {
       return;
     }
     executor.localExpiries().clear();

@@ -15,6 +15,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
@@ -106,7 +107,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   private void failed(Request request, String text) {
     hasFailed = true;
-    if (text.equals(Errors.OUT_OF_MEMORY) || text.equals(Errors.DB_INDEX)) {
+    if (text.equals(Errors.OUT_OF_MEMORY)
+        || text.equals(Errors.DB_INDEX)
+        || text.startsWith(TierException.PREFIX)) {
       hasDiverged = true;
     }
     LOG.error(
@@ -253,6 +256,10 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       }
       return;
     }
+    if (context.keyspace().stores().tier() != null) {
+      worker.locks().release();
+      worker.storeRules().prefetch(request);
+    }
     long bytes = request.byteCount() + session.queuedBytes();
     if (bytes > KEPT_MAX) { // as the primary has done; what it has evicted has left holes here
       runBatch();
@@ -297,7 +304,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
             LockSupport.parkNanos(MEMORY_WAIT_NS);
           }
         }
-        case BUSY, CHECK_AGAIN -> {}
+        case BUSY, CHECK_AGAIN, NEEDS_DISK -> {}
       }
     }
   }

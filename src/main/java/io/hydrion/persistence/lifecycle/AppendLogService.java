@@ -40,7 +40,9 @@ import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
@@ -93,7 +95,7 @@ public final class AppendLogService implements AutoCloseable {
   /** No more logs are started: the server is shutting down. */
   private volatile boolean closed;
 
-  private volatile Runnable onEnd = () -> {};
+  private final List<Runnable> onEnd = new CopyOnWriteArrayList<>();
   private volatile long endPosition;
   private volatile long writeDelayMicros;
 
@@ -248,7 +250,7 @@ public final class AppendLogService implements AutoCloseable {
               + ")");
     } else {
       rdbSaver.load();
-      if (context.keyspace().isEmpty()) {
+      if (context.keyspace().isEmpty() && context.keyspace().stores().all().isEmpty()) {
         resume(directory);
       } else {
         startWithSnapshot();
@@ -384,7 +386,7 @@ public final class AppendLogService implements AutoCloseable {
     }
     stop(this::offsetMarker);
     if (directoryLock.isHeld()) {
-      onEnd.run();
+      onEnd.forEach(Runnable::run);
     }
     directoryLock.close();
   }
@@ -417,7 +419,7 @@ public final class AppendLogService implements AutoCloseable {
    * server's; not called by servers that save nothing.
    */
   public void onEnd(Runnable task) {
-    onEnd = task;
+    onEnd.add(task);
   }
 
   // ---- loading

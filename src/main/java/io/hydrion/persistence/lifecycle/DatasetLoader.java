@@ -22,6 +22,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -282,7 +283,7 @@ public final class DatasetLoader {
       reader.read(by);
       finish(by);
       return new Copy(by, reader.rest());
-    } catch (RdbFormatException | StoreFullException e) {
+    } catch (RdbFormatException | StoreFullException | TierException e) {
       throw new IOException(e.getMessage(), e);
     } finally {
       isCopying = false;

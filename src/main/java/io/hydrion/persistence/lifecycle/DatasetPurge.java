@@ -33,13 +33,17 @@ public final class DatasetPurge {
   private final Persistence persistence;
   private final SnapshotService snapshots;
   private final List<String> others;
+  private final Step tier;
   private volatile boolean isAborted;
   private volatile boolean hasRight;
 
   /**
    * @param others the names of further files that a running server does not need
+   * @param tier purges the disk tier
    */
-  public DatasetPurge(Settings settings, Disk disk, Persistence persistence, List<String> others) {
+  public DatasetPurge(
+      Settings settings, Disk disk, Persistence persistence, List<String> others, Step tier) {
+    this.tier = tier;
     this.settings = settings;
     this.disk = disk;
     this.persistence = persistence;
@@ -59,11 +63,13 @@ public final class DatasetPurge {
   public void run() throws IOException {
     persistence.setAside().purge();
     alone(this::deleteUnfinished); // first, to make room
+    alone(tier);
     alone(this::replaceRdb);
     alone(persistence.durability()::purge);
   }
 
-  private interface Step {
+  /** A part of a purge. */
+  public interface Step {
     void run() throws IOException;
   }
 

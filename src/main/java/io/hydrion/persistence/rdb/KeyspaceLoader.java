@@ -5,11 +5,13 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
+import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -188,8 +190,8 @@ public final class KeyspaceLoader
               + keyspace.stores().plain()
               + " databases");
     }
-    if (expiry <= nowMillis) {
-      expired++;
+    if (expiry <= nowMillis || keyspace.stores().isReopened(firstDatabase + inDatabase)) {
+      expired += expiry <= nowMillis ? 1 : 0;
       isWanted = false;
       return IgnoredValue.INSTANCE;
     }
@@ -213,7 +215,9 @@ public final class KeyspaceLoader
 
   @Override
   public void string(RdbString value) {
-    if (keyLength + value.length() <= StringBatch.LENGTH_MAX && contentType.length == 0) {
+    if (keyLength + value.length() <= StringBatch.LENGTH_MAX
+        && contentType.length == 0
+        && compression() == Compression.NONE) {
       strings.add(database, keyBytes, keyLength, value, expireAt, access);
     } else {
       value().string(value);
@@ -367,10 +371,27 @@ public final class KeyspaceLoader
       if (contentType.length > 0) {
         value().contentType(contentType);
       }
+      if (partition != null && current.isString()) {
+        ColdRecord.compress(partition, current, compression());
+      }
       loaded++;
       unlock();
+      if (keyspace.stores().of(database) instanceof NamedStore store && store.isTiered()) {
+        makeRoom(store);
+      }
       delay(delayNanos);
     }
+  }
+
+  private Compression compression() {
+    return keyspace.stores().options(database).compression();
+  }
+
+  /** Moves values to disk as they arrive: there may be more of them than the heap holds. */
+  private void makeRoom(NamedStore store) {
+    // A replica keeps its own keys meanwhile.
+    long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
+    long unused = store.demote(limit, accessMillis, true);
   }
 
   /** Waits after each key or command as key-load-delay says, for tests. */

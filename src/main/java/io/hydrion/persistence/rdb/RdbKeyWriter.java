@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.object.Value;
@@ -43,7 +44,8 @@ public final class RdbKeyWriter {
 
   /** As above, for a record that does not change, with its elements; null for a string. */
   public void write(
-      int ofDatabase, Entry entry, @Nullable Value value, long idleSeconds, int frequency) {
+      int ofDatabase, Entry record, @Nullable Value value, long idleSeconds, int frequency) {
+    Entry entry = record.isCompressed() ? ColdRecord.decompressed(record) : record;
     if (database != ofDatabase) {
       database = ofDatabase;
       out.u8(RdbOpcode.DATABASE);

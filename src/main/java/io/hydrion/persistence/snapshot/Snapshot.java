@@ -6,11 +6,14 @@ import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.SnapshotListener;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -47,6 +50,9 @@ public final class Snapshot {
    *
    * Up to Keyspace.SNAPSHOTS_MAX snapshots can be made at the same time; each has a bit of its own
    * in every record.
+   *
+   * Records that the disk tier has as they are count as taken. They are read from a snapshot of the
+   * tier, after all others.
    *
    * After a failure, records are still marked as taken, since the next snapshot relies on the
    * marks, but no longer encoded.
@@ -89,6 +95,13 @@ public final class Snapshot {
   private final @Nullable BitSet slots;
 
   private final List<Part> parts = new ArrayList<>();
+
+  /** The keys of a partition that were on disk at the moment, and how many. */
+  private record ColdPart(Shard shard, int database, ColdKeys keys, int count) {}
+
+  private final List<ColdPart> coldParts = new ArrayList<>();
+  private DiskTier.@Nullable View disk;
+
   private long[] keysOf = {};
   private long[] expiringOf = {};
   private List<StoreDefinition> stores = List.of();
@@ -168,11 +181,19 @@ public final class Snapshot {
           expiringOf[db] += partition.expiring();
           fieldsExpire |= partition.fieldExpiring() > 0;
           isNewer |= partition.newer() > 0;
+          if (partition.cold() instanceof ColdKeys cold && cold.onDisk() > 0) {
+            coldParts.add(new ColdPart(part.shard, db, cold, cold.onDisk()));
+          }
         }
       }
       part.shard.beginSnapshot(number, part);
     }
     version = RdbWriter.versionFor(fieldsExpire, isNewer);
+    try {
+      disk = coldParts.isEmpty() ? null : keyspace.stores().openTier().disk().snapshot();
+    } catch (TierException e) {
+      fail(e);
+    }
   }
 
   /**
@@ -342,6 +363,8 @@ public final class Snapshot {
         part.walk();
       }
       large.writeAll();
+      parts.forEach(Part::end);
+      coldParts.forEach(this::writeCold);
     } catch (RuntimeException | Error e) {
       fail(e);
     } finally {
@@ -350,6 +373,33 @@ public final class Snapshot {
       }
       keyspace.releaseSnapshotNumber(number);
       large.close();
+      if (disk != null) {
+        disk.close();
+      }
+    }
+  }
+
+  /** Writes keys from the snapshot of the disk tier, without any lock. */
+  private void writeCold(ColdPart cold) {
+    if (disk == null || failure != null) {
+      return;
+    }
+    Part writer = new Part(cold.shard);
+    Pace pace = new Pace();
+    cold.keys.forEach(
+        disk,
+        slots,
+        (partition, record) -> {
+          writer.encode(cold.database, partition, record);
+          taken.incrementAndGet();
+          writer.delay(1);
+          pace.keep();
+          return failure == null;
+        });
+    if (failure == null && slots == null && writer.walked != cold.count) {
+      throw TierException.damaged("it lacks " + (cold.count - writer.walked) + " keys");
+    } else if (failure == null && writer.out.size() > 0) {
+      writer.enqueueBuffer();
     }
   }
 

@@ -286,6 +286,47 @@ class StoreCommandsTest extends StoreServers {
     check(in(replica, "early"), "GET k", "11");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"lz4", "zstd", "brotli"})
+  void compression_savesMemory_alsoAfterLoading_andShowsInNoReply(String codec) {
+    Hydrion server = start("a", "store s compression " + codec);
+    HydrionClient client = in(server, "s");
+    String page = "<li>item</li>".repeat(500);
+    for (HydrionClient each : List.of(client, server.client())) {
+      IntStream.range(0, 200).forEach(i -> check(each, "SET k" + i + " " + page, "OK"));
+    }
+    for (String command :
+        List.of(
+            "GET k1",
+            "STRLEN k1",
+            "GETRANGE k1 5 20",
+            "BITCOUNT k1",
+            "MGET k1 k2",
+            "DUMP k1",
+            "OBJECT ENCODING k1",
+            "APPEND k2 x",
+            "SETRANGE k3 1 y",
+            "MGET k2 k3",
+            "COPY k4 c",
+            "RENAME k5 r",
+            "EXPIRE k6 50",
+            "GETEX k7 EX 9",
+            "MGET c r k4 k6",
+            "SET k8 v GET",
+            "INCR k9",
+            "LPUSH k9 a",
+            "PFCOUNT k9",
+            "BITOP XOR x k10 k2",
+            "SORT none BY k* GET k1",
+            "DEBUG DIGEST-VALUE k1 k2 c x",
+            "DEBUG RELOAD",
+            "GET k11")) {
+      check(client, command, run(server.client(), command));
+    }
+    assertThat(number(server, "s", "used_memory"))
+        .isLessThan(number(server, "default", "used_memory") / 10);
+  }
+
   @Test
   void configuration_overridesSavedOptions_andKeepsTheNumbers() {
     Hydrion server = start("a", "appendonly yes", "store one ttl 5", "store two");

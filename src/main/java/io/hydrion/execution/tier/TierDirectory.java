@@ -1,0 +1,334 @@
+package io.hydrion.execution.tier;
+
+import static io.hydrion.config.Directives.APPENDDIRNAME;
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.DBFILENAME;
+import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
+import static io.hydrion.config.Directives.LOG_FORMAT;
+import static io.hydrion.config.Directives.STORAGE_ENGINE;
+import static io.hydrion.config.Directives.TIER_DIRNAME;
+import static io.hydrion.config.Directives.TIER_MEMORY;
+import static io.hydrion.config.Directives.WAL_DIRNAME;
+
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.StoreOptions;
+import io.hydrion.persistence.rdb.RdbSerializer;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.StorageEngine;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Version;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.ServiceLoader;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The directory of the disk tier, which is opened when a store first needs it. Thread-safe.
+ *
+ * <p>It is only a cache of the snapshot and the log, and is emptied at each start. The exception is
+ * a <i>checkpoint</i>, which a clean stop leaves: if the files are still those that it names, the
+ * stores with ENGINE disk are taken from the tier, and their keys in the files are skipped. Its
+ * lines are the seed of the hashes, the names, sizes and times of the files, and for each partition
+ * its database, shard, number on disk and count of keys; then {@code end}.
+ */
+public final class TierDirectory implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(TierDirectory.class);
+
+  private static final String CHECKPOINT = "checkpoint";
+  private static final String DATA = "data";
+  private static final String LOCK = "tier.lock";
+  private static final String END = "end";
+  private static final int CHECKPOINT_MAX = 4 << 20;
+
+  /** To be raised when records, bodies or hashes change their form. */
+  private static final int FORMAT = 1;
+
+  private final Settings settings;
+  private final Disk disk;
+  private final Keyspace keyspace;
+  private final Stores stores;
+
+  /** Whether the directory is a temporary one, for a server without files. */
+  private boolean isTemporary = true;
+
+  private @Nullable Path directory;
+  private @Nullable Closeable lock;
+  private Stores.@Nullable Tier tier;
+  private boolean isClosed;
+
+  public TierDirectory(Settings settings, Disk disk, Keyspace keyspace) {
+    this.settings = settings;
+    this.disk = disk;
+    this.keyspace = keyspace;
+    stores = keyspace.stores();
+    stores.setOpener(this::openEmpty);
+  }
+
+  private static Path path(Settings settings) {
+    return settings.resolve(settings.get(TIER_DIRNAME));
+  }
+
+  /** The seed that a server needs to use its checkpoint; empty if there is none. */
+  public static OptionalLong savedSeed(Settings settings, Disk disk) {
+    List<String> lines = checkpoint(settings, disk);
+    return lines.isEmpty()
+        ? OptionalLong.empty()
+        : OptionalLong.of(Long.parseLong(lines.getFirst()));
+  }
+
+  /** Empty if there is no whole one. */
+  private static List<String> checkpoint(Settings settings, Disk disk) {
+    Path file = path(settings).resolve(CHECKPOINT);
+    if (!Files.isRegularFile(file)) {
+      return List.of();
+    }
+    try (Disk.Input in = disk.open(file)) {
+      byte[] text = new byte[(int) Math.min(in.size(), CHECKPOINT_MAX)];
+      int at = 0;
+      for (int n; at < text.length && (n = in.read(text, at, text.length - at)) > 0; ) {
+        at += n;
+      }
+      List<String> lines = new String(text, StandardCharsets.UTF_8).lines().toList();
+      long unused = Long.parseLong(lines.isEmpty() ? "" : lines.getFirst());
+      return lines.size() > 2 && lines.getLast().equals(END) ? lines : List.of();
+    } catch (IOException | NumberFormatException e) {
+      LOG.warn("Cannot read {}: {}", file, e.getMessage());
+      return List.of();
+    }
+  }
+
+  /** All that has to be the same for a checkpoint to hold. */
+  private String fingerprint() throws IOException {
+    StringBuilder text = new StringBuilder();
+    text.append(List.of(FORMAT, Version.text(), keyspace.seed(), keyspace.shardCount()));
+    Stream.of(STORAGE_ENGINE, APPENDONLY, LOG_FORMAT).map(settings::text).forEach(text::append);
+    for (var name : List.of(DBFILENAME, APPENDDIRNAME, WAL_DIRNAME, ENCRYPTION_KEY_FILE)) {
+      Path root = settings.resolve(settings.get(name));
+      if (!settings.get(name).isEmpty() && Files.exists(root)) {
+        try (Stream<Path> files = Files.walk(root.toRealPath())) {
+          for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
+            text.append(
+                List.of(file.getFileName(), Files.size(file), Files.getLastModifiedTime(file)));
+          }
+        }
+      }
+    }
+    return text.toString().replaceAll("\\R", " ");
+  }
+
+  private StorageEngine.Provider provider() throws IOException {
+    Map<String, StorageEngine.Provider> providers = new TreeMap<>();
+    ServiceLoader.load(StorageEngine.Provider.class, StorageEngine.class.getClassLoader())
+        .forEach(provider -> providers.put(provider.name(), provider));
+    StorageEngine.Provider provider = providers.get(settings.get(STORAGE_ENGINE));
+    if (provider == null) {
+      throw new IOException(
+          "storage-engine must be one of " + String.join(", ", providers.keySet()));
+    }
+    return provider;
+  }
+
+  private Path lockDirectory() throws IOException {
+    Path root = directory;
+    if (root == null) {
+      root =
+          isTemporary
+              ? Files.createTempDirectory("hydrion-tier")
+              : Files.createDirectories(path(settings));
+      if (!Files.exists(root.resolve(LOCK)) && Files.exists(root.resolve(DATA))) {
+        throw new IOException(root + " has files that are not the tier's");
+      }
+      lock = new FileDisk().lock(root.resolve(LOCK));
+      directory = root;
+    }
+    return root;
+  }
+
+  private Stores.Tier open(Path root) throws IOException {
+    Path data = Files.createDirectories(root.resolve(DATA));
+    StorageEngine engine = provider().open(data, settings.get(TIER_MEMORY));
+    var keys = disk instanceof EncryptedDisk encrypted ? encrypted.keys() : null;
+    tier = new Stores.Tier(new DiskTier(engine, data, keys), new RdbSerializer(keyspace));
+    return tier;
+  }
+
+  private synchronized Stores.Tier openEmpty() {
+    try {
+      if (isClosed) {
+        throw new IOException("the server is closed");
+      } else if (tier != null) {
+        return tier;
+      }
+      Path root = lockDirectory();
+      empty(root);
+      return open(root);
+    } catch (IOException e) {
+      throw new TierException("cannot be opened: " + OsErrors.textWithFile(e), e);
+    }
+  }
+
+  private static void empty(Path root) throws IOException {
+    Files.deleteIfExists(root.resolve(CHECKPOINT));
+    DiskTier.deleteTree(root.resolve(DATA));
+  }
+
+  /**
+   * Prepares a server that keeps files for loading them. {@link Stores#adoptReopened} must follow
+   * the loading.
+   */
+  public synchronized void start() {
+    isTemporary = false;
+    if (!Files.exists(path(settings).resolve(LOCK))) {
+      return;
+    }
+    try {
+      Path root = lockDirectory();
+      List<String> lines = checkpoint(settings, disk);
+      Files.deleteIfExists(root.resolve(CHECKPOINT)); // the tier is about to change
+      new FileDisk().syncDirectory(root);
+      if (lines.isEmpty() || !reopen(root, lines)) {
+        empty(root);
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot use the directory of the disk tier: {}", OsErrors.textWithFile(e));
+    }
+  }
+
+  private boolean reopen(Path root, List<String> lines) throws IOException {
+    try {
+      if (!lines.get(1).equals(fingerprint())) {
+        throw new IOException("the files or settings have changed since the stop");
+      }
+      Stores.Tier opened = open(root);
+      long keys = 0;
+      for (String line : lines.subList(2, lines.size() - 1)) {
+        long[] numbers = Arrays.stream(line.split(" ")).mapToLong(Long::parseLong).toArray();
+        if (stores.reopen(opened, (int) numbers[0], (int) numbers[1], numbers[2]) != numbers[3]) {
+          throw new IOException("it lacks keys");
+        }
+        keys += numbers[3];
+      }
+      Stores.Tier unused = stores.openTier();
+      LOG.info("The disk tier has reopened in place, with {} keys", keys);
+      return true;
+    } catch (IOException | RuntimeException e) {
+      LOG.warn("The disk tier will be filled from the snapshot and the log: {}", e.getMessage());
+      keyspace.dropLoaded();
+      closeEngine();
+      return false;
+    }
+  }
+
+  private boolean closeEngine() {
+    Stores.Tier open = tier;
+    tier = null;
+    try {
+      if (open != null) {
+        open.disk().close();
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.warn("Closing the disk tier has failed: {}", OsErrors.text(e));
+      return false;
+    }
+  }
+
+  /**
+   * Closes the tier with a checkpoint. To be called when the files have all that is in memory, and
+   * nothing changes any more.
+   *
+   * @param isLogged whether the files include a log
+   */
+  public void checkpoint(boolean isLogged) {
+    if (stores.tier() == null) {
+      return;
+    }
+    keyspace.locks().lock(keyspace.allShards());
+    try {
+      List<String> partitions = new ArrayList<>();
+      for (NamedStore store : stores.all()) {
+        // A log could not be replayed without keys that it moves to other databases.
+        if (store.options().engine() == StoreOptions.Engine.DISK
+            && store.options().persists()
+            && !(isLogged && stores.hasSharedKeys(store.database()))
+            && store.demoteAll()) {
+          describe(store.database(), partitions);
+        }
+      }
+      if (!partitions.isEmpty()) {
+        write(partitions);
+      }
+    } catch (IOException | TierException e) {
+      LOG.warn("The disk tier will not reopen in place: {}", e.getMessage());
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
+    }
+  }
+
+  private void describe(int database, List<String> to) {
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      Shard shard = keyspace.shard(i);
+      if (shard.partition(database) instanceof Partition partition
+          && partition.cold() instanceof ColdKeys cold) {
+        to.add(database + " " + i + " " + cold.id() + " " + cold.keep());
+      }
+    }
+  }
+
+  private synchronized void write(List<String> partitions) throws IOException {
+    stores.forEachCold((database, cold) -> cold.dropUnlessKept());
+    isClosed = true;
+    if (closeEngine()) {
+      String text =
+          String.join(
+              "\n", "" + keyspace.seed(), fingerprint(), String.join("\n", partitions), END);
+      byte[] bytes = Bytes.utf8(text);
+      Path root = lockDirectory();
+      try (Disk.Output out = disk.create(root.resolve(CHECKPOINT))) {
+        out.write(bytes, 0, bytes.length);
+        out.sync();
+      }
+      disk.syncDirectory(root);
+    }
+  }
+
+  /** Deletes the tier's data, unless it has a checkpoint. */
+  @Override
+  public synchronized void close() {
+    isClosed = true;
+    boolean unused = closeEngine();
+    Path root = directory;
+    try (Closeable held = lock) {
+      if (root != null && held != null && !Files.exists(root.resolve(CHECKPOINT))) {
+        DiskTier.deleteTree(isTemporary ? root : root.resolve(DATA));
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot empty the directory of the disk tier: {}", OsErrors.textWithFile(e));
+    }
+    directory = null;
+    lock = null;
+  }
+}

@@ -1,0 +1,348 @@
+package io.hydrion.execution.tier;
+
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.StoreRules;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.session.Session;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
+import io.hydrion.store.SampledKey;
+import io.hydrion.store.Stores;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.time.LogThrottle;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.Uninterruptibles;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** The threads that wait for the disk tier, so that event loops need not. Thread-safe. */
+public final class Tiering implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(Tiering.class);
+
+  /** Each client has one task at most, and the rest are queued. */
+  private static final int THREADS =
+      Math.clamp(2L * Runtime.getRuntime().availableProcessors(), 4, 64);
+
+  private static final long IDLE_SECONDS = 10;
+  private static final long TICK_MILLIS = 100;
+  private static final int TICKS_PER_COMPACTION = 50;
+  private static final long WAIT_NANOS = 1_000_000;
+
+  /** Values that are loaded ahead for a pipeline take this share of the store at most. */
+  private static final int AHEAD_PARTS = 16;
+
+  private static final long AHEAD_MAX = 8 << 20;
+  private static final int EXPIRED_PER_STEP = 256;
+  private static final int EXPIRY_ROUNDS_MAX = 4;
+  private static final int SAMPLES = 32;
+  private static final int EVICTED_PER_SAMPLE = 4;
+  private static final int FUTILE_SAMPLES_MAX = 64;
+  private static final long GARBAGE_MIN = 16 << 20;
+
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final Eviction eviction;
+  private final ActiveExpiry expiry;
+  private final Keyspace keyspace;
+  private final Stores stores;
+  private final LogThrottle warnings;
+  private final ThreadPoolExecutor threads =
+      new ThreadPoolExecutor(
+          THREADS,
+          THREADS,
+          IDLE_SECONDS,
+          TimeUnit.SECONDS,
+          new LinkedBlockingQueue<>(),
+          Thread.ofPlatform().name("hydrion-tier-", 0).daemon().factory(),
+          new ThreadPoolExecutor.DiscardPolicy()); // only when the server has been closed
+
+  private final AtomicBoolean isTicking = new AtomicBoolean();
+  private final AtomicBoolean isCompacting = new AtomicBoolean();
+
+  /** Held while keys on disk are expired, so that a purge can wait for those under way. */
+  private final Object expiring = new Object();
+
+  // These belong to whoever ticks.
+  private long ticks;
+  private long liveBytesMax;
+
+  public Tiering(
+      ServerContext context, CommandExecutor executor, Eviction eviction, ActiveExpiry expiry) {
+    this.expiry = expiry;
+    this.context = context;
+    this.executor = executor;
+    this.eviction = eviction;
+    keyspace = context.keyspace();
+    stores = keyspace.stores();
+    warnings = new LogThrottle(context.clock());
+    threads.allowCoreThreadTimeOut(true);
+  }
+
+  /** Starts the background work, of which there is none until the tier is open. */
+  public void start(Scheduler timers) {
+    timers.every(
+        TICK_MILLIS,
+        () -> {
+          boolean isNeeded =
+              stores.tier() != null
+                  || stores.all().stream().anyMatch(s -> s.isTiered() && !s.isWithinLimit());
+          if (isNeeded && isTicking.compareAndSet(false, true)) {
+            threads.execute(() -> attempt(this::tick, () -> isTicking.set(false)));
+          }
+        });
+  }
+
+  /** Halts a client until some keys are in memory, and its store has room. */
+  public void postpone(Session session, List<StoreRules.Wanted> keys) {
+    NamedStore store = stores.of(session.database());
+    session.hasWaitedForDisk = true;
+    session.setHalt(Session.Halt.POSTPONED);
+    threads.execute(
+        () ->
+            attempt(
+                () -> {
+                  long left = AHEAD_MAX;
+                  if (store != null && store.isTiered()) {
+                    makeRoom(store);
+                    left = Math.min(left, store.options().maxmemory() / AHEAD_PARTS);
+                  }
+                  for (StoreRules.Wanted key : keys) {
+                    if ((left > 0 || !key.isAhead()) && !threads.isShutdown()) {
+                      left -= key.prefetch(keyspace);
+                    }
+                  }
+                },
+                session.output()::resume));
+  }
+
+  /** What fails here fails again in the command that needs it, whose client gets the error. */
+  private void attempt(Runnable task, Runnable last) {
+    try {
+      task.run();
+    } catch (TierException | StoreFullException e) {
+      if (warnings.admits()) {
+        LOG.warn("{}. This is logged at most once a minute.", e.getMessage());
+      }
+    } catch (RuntimeException | AssertionError e) {
+      LOG.error("Work for the disk tier has failed", e);
+    } finally {
+      last.run();
+    }
+  }
+
+  private void withWorker(Consumer<Worker> task) {
+    Worker worker = executor.workers().take();
+    try {
+      worker.readClock();
+      task.accept(worker);
+    } finally {
+      executor.workers().release(worker);
+    }
+  }
+
+  /** Moves values to disk, at its pace, until event loops have some room to spare. */
+  private void makeRoom(NamedStore store) {
+    long limit = store.options().maxmemory();
+    long target = limit - limit / 64;
+    // Only what is too much now: others may add more as fast as this takes it away.
+    for (long owed = store.memory() - target; owed > 0 && !threads.isShutdown(); ) {
+      DiskTier disk = stores.openTier().disk();
+      if (disk.isBehind() && !store.hasOutrunDisk()) {
+        break;
+      } else if (disk.isBehind()) {
+        LockSupport.parkNanos(WAIT_NANOS);
+        disk.look();
+      } else {
+        long freed = store.demote(target, context.clock().millis(), true);
+        owed = freed == 0 ? 0 : owed - freed;
+      }
+    }
+    if (store.isOverDisk() && store.hasAbsentKeys()) {
+      withWorker(worker -> evictFromDisk(worker, store));
+    }
+  }
+
+  private void evictFromDisk(Worker worker, NamedStore store) {
+    EvictionPolicy policy = stores.policy(store.database());
+    for (int futile = 0; futile < FUTILE_SAMPLES_MAX && mayEvict(store); futile++) {
+      Partition partition =
+          store.drawPartition(each -> each.cold() instanceof ColdKeys cold ? cold.onDisk() : 0);
+      if (partition == null || !(partition.cold() instanceof ColdKeys cold)) {
+        return;
+      }
+      List<Entry> victims =
+          cold.sample(SAMPLES, context.random()).stream()
+              .filter(stub -> policy.scope() == EvictionPolicy.Scope.ALL || stub.hasExpiry())
+              .filter(stub -> !keyspace.isHidden(stub.slot()))
+              .map(
+                  stub ->
+                      new Scored(
+                          stub, new SampledKey(stub).score(policy, partition, worker.nowMillis())))
+              .sorted(Comparator.comparingLong(Scored::score).reversed())
+              .map(Scored::stub)
+              .toList();
+      // A value in memory is hotter than its stub on disk says.
+      boolean sparesHot = futile < FUTILE_SAMPLES_MAX / 2;
+      int[] evicted = {0};
+      for (int i = 0; i < victims.size() && evicted[0] < EVICTED_PER_SAMPLE; i++) {
+        withKey(
+            worker,
+            store.database(),
+            victims.get(i).copyKey(),
+            (db, key) -> {
+              if (mayEvict(store)
+                  && !keyspace.isHidden(key.slot())
+                  && db.partition(key).find(key)
+                  && (key.isCold() || !sparesHot)
+                  && (policy.scope() == EvictionPolicy.Scope.ALL || key.hasExpiry())) {
+                eviction.evict(db, key);
+                evicted[0]++;
+              }
+            });
+      }
+      futile = evicted[0] > 0 ? -1 : futile;
+    }
+  }
+
+  private record Scored(Entry stub, long score) {}
+
+  private boolean mayEvict(NamedStore store) {
+    return store.isOverDisk()
+        && stores.of(store.database()) == store
+        && stores.policy(store.database()).scope() != EvictionPolicy.Scope.NONE
+        && context.flags().expiresKeys()
+        && !threads.isShutdown();
+  }
+
+  /** Runs a change that no command makes, under the lock of a key. */
+  private void withKey(
+      Worker worker, int database, byte[] name, BiConsumer<Database, Entry> change) {
+    Entry key = new Entry().key(name, 0, name.length, keyspace.seed());
+    executor.begin(worker, keyspace.shardIndexOfSlot(key.slot()));
+    try {
+      Database db = worker.request().db();
+      db.select(database);
+      change.accept(db, key);
+    } finally {
+      executor.end(worker);
+    }
+    executor.settle(worker);
+  }
+
+  private void tick() {
+    DiskTier disk = stores.openTier().disk();
+    disk.catchUp();
+    for (NamedStore store : stores.all()) {
+      if (store.isTiered()) {
+        attempt(() -> makeRoom(store), () -> {});
+      }
+    }
+    for (int i = 0; i < EXPIRY_ROUNDS_MAX && !threads.isShutdown() && !expire(); i++) {
+      Thread.yield();
+    }
+    if (++ticks % TICKS_PER_COMPACTION == 0) {
+      compactIfShrunk(disk);
+    }
+  }
+
+  /** Removes some expired keys that are only on disk; true if there were none. */
+  public boolean expire() {
+    boolean[] wereNone = {true};
+    synchronized (expiring) {
+      stores.forEachCold(
+          (database, cold) ->
+              attempt(
+                  () -> withWorker(worker -> wereNone[0] &= expire(worker, database, cold)),
+                  () -> {}));
+    }
+    return wereNone[0];
+  }
+
+  private boolean expire(Worker worker, int database, ColdKeys cold) {
+    if (!expiry.isActive()) {
+      return true;
+    }
+    List<byte[]> due = cold.takeDue(worker.nowMillis(), EXPIRED_PER_STEP);
+    boolean[] isDone = {true};
+    int seen = 0;
+    try {
+      for (; seen < due.size(); seen++) {
+        withKey(
+            worker,
+            database,
+            due.get(seen),
+            (db, key) -> {
+              // It may have been swapped into another database meanwhile.
+              Partition partition = keyspace.shardOfSlot(key.slot()).partition(database);
+              isDone[0] &= expiry.isActive() && partition != null && partition.cold() == cold;
+              if (isDone[0] && db.peek(key) && key.hasFieldExpiry()) {
+                int unused = db.sweepFields(key, EXPIRED_PER_STEP);
+              }
+            });
+      }
+    } finally {
+      if (!isDone[0] || seen < due.size()) {
+        cold.expectDueAt(0);
+      }
+    }
+    return due.isEmpty();
+  }
+
+  /** Writes make the engine drop its garbage. Without them, deleted data would keep its space. */
+  private void compactIfShrunk(DiskTier disk) {
+    long[] live = {0};
+    stores.forEachCold((database, cold) -> live[0] += cold.diskBytes());
+    long files = disk.fileBytes();
+    liveBytesMax = Math.max(liveBytesMax, Math.max(live[0], files / 4));
+    boolean hasShrunk = live[0] <= liveBytesMax / 2 && files > 2 * live[0] + GARBAGE_MIN;
+    if (hasShrunk && isCompacting.compareAndSet(false, true)) {
+      liveBytesMax = live[0];
+      threads.execute(() -> attempt(() -> compact(disk), () -> isCompacting.set(false)));
+    }
+  }
+
+  private static void compact(DiskTier disk) {
+    try {
+      disk.compact();
+    } catch (IOException e) {
+      throw new TierException("cannot be compacted: " + e.getMessage(), e);
+    }
+  }
+
+  /** Takes deleted data out of the tier's files, for DISK.PURGE. No snapshot may be running. */
+  public void purge() throws IOException {
+    if (stores.tier() instanceof Stores.Tier tier) {
+      tier.disk().compact();
+    }
+  }
+
+  /** Ends the threads, but for one that compacts: closing the engine ends that. */
+  @Override
+  public void close() {
+    threads.shutdown();
+    while (!threads.isTerminated()
+        && !(isCompacting.get() && threads.getActiveCount() <= 1 && threads.getQueue().isEmpty())) {
+      Uninterruptibles.run(() -> threads.awaitTermination(1, TimeUnit.MILLISECONDS));
+    }
+  }
+}

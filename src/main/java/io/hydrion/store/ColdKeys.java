@@ -1,0 +1,785 @@
+package io.hydrion.store;
+
+import io.hydrion.config.value.StoreOptions.Compression;
+import io.hydrion.config.value.StoreOptions.Engine;
+import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.DefragStep;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.tier.CuckooFilter;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.store.tier.TierKey;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a {@link Partition} that is on disk. Guarded by the shard's lock unless stated; its
+ * statistics may be read without it.
+ *
+ * <p>A key is in one of four states:
+ *
+ * <ul>
+ *   <li><i>dirty</i>: only in memory;
+ *   <li><i>clean</i>: in memory, and the same on disk, so that it can leave without a write;
+ *   <li>a {@linkplain ColdRecord <i>stub</i>} in memory, with its value on disk;
+ *   <li><i>absent</i> from memory but for its trace in a cuckoo filter.
+ * </ul>
+ *
+ * <p>What is on disk is always current, since a change deletes it. So a snapshot is the dirty
+ * records and a snapshot of the disk. There a key is its stub followed by its body, or by nothing
+ * if the body is so long that it has entries of its own.
+ */
+public final class ColdKeys {
+  /** The longest body within its key's entry, and the length of a longer one's pieces. */
+  private static final int PIECE = 256 * 1024;
+
+  private static final int KEY_LENGTH_MAX = 64 * 1024;
+  private static final long VALUE_BYTES_MAX = 1L << 30;
+
+  /** A stub would save next to nothing for a shorter value. */
+  private static final int STUBBED_MIN = 32;
+
+  /** What an entry takes on disk besides its key and body. */
+  private static final int ENTRY_BYTES = 64;
+
+  private static final int CLEAN_BYTES = 32;
+  private static final int STRIPES = 1024;
+  private static final int SAMPLES = 16;
+  private static final int DEMOTED_PER_SAMPLE = 2;
+
+  /** A large collection stays this long after its use: it may be changed step by step. */
+  private static final long LARGE_STAYS_MILLIS = 1000;
+
+  private final Partition partition;
+  private final Shard shard;
+  private final DiskTier disk;
+  private final ColdRecord.Serializer serializer;
+  private final long id;
+  private final int slotMask;
+
+  /** By index element: the slot above the length of the body. */
+  private final Long2LongOpenHashMap clean = new Long2LongOpenHashMap(0);
+
+  /** The records that could become stubs, among which these are few. Null until it is needed. */
+  private @Nullable KeyIndex stubbable;
+
+  private int stubbableCount;
+  private int stubbedMin = STUBBED_MIN;
+
+  private final CuckooFilter filter = new CuckooFilter();
+  private final int[] absentBySlot;
+  private int absent;
+  private int absentExpiring;
+  private int absentFieldExpiring;
+  private int absentNewer;
+  private boolean hasDeadlines;
+
+  /** No absent key is due before this. */
+  private long soonest = Partition.NEVER;
+
+  private int onDisk;
+  private long diskBytes;
+
+  /** By hash: counts the writes to disk, so that a read without the lock can be validated. */
+  private final int[] versions = new int[STRIPES];
+
+  /** Whether a record is passing to another state, which is no change of its key. */
+  private boolean isMoving;
+
+  private boolean isKept;
+  private int largeHash;
+  private long largeUsedMillis;
+
+  ColdKeys(Partition partition, Shard shard, Stores.Tier tier, long id) {
+    this.partition = partition;
+    this.shard = shard;
+    this.id = id;
+    disk = tier.disk();
+    serializer = tier.serializer();
+    slotMask = shard.slots() - 1;
+    absentBySlot = new int[shard.slots()];
+    clean.defaultReturnValue(-1);
+  }
+
+  // ---- statistics
+
+  /** What its entries on disk begin with. */
+  public long id() {
+    return id;
+  }
+
+  /** How many keys are on disk: all but the dirty ones. */
+  public int onDisk() {
+    return onDisk;
+  }
+
+  /** Their size, without the engine's garbage. */
+  public long diskBytes() {
+    return diskBytes;
+  }
+
+  public int absent() {
+    return absent;
+  }
+
+  int absent(int slot) {
+    return absentBySlot[slot & slotMask];
+  }
+
+  int absentExpiring() {
+    return absentExpiring;
+  }
+
+  int absentFieldExpiring() {
+    return absentFieldExpiring;
+  }
+
+  int absentNewer() {
+    return absentNewer;
+  }
+
+  /** Of the absent keys. */
+  public CuckooFilter filter() {
+    return filter;
+  }
+
+  /** The heap for keeping track of clean keys. */
+  long cleanBytes() {
+    return (long) CLEAN_BYTES * clean.size();
+  }
+
+  /** All its heap outside the arena. */
+  long overhead() {
+    return cleanBytes() + filter.bytes() + 4L * (STRIPES + absentBySlot.length);
+  }
+
+  /** The length of a record's body on disk; -1 if it is dirty. */
+  int bodyLength(Entry entry) {
+    return entry.isCold() ? ColdRecord.bodyLength(entry) : (int) clean.get(entry.element());
+  }
+
+  // ---- changes of the partition
+
+  private TierKey keyOf(Entry entry) {
+    return TierKey.of(
+        id,
+        entry.slot,
+        entry.hash,
+        entry.keyBytes,
+        entry.keyOffset,
+        entry.keyLength,
+        partition.seed());
+  }
+
+  private static long dueAt(Entry entry) {
+    return Math.min(entry.expireAt(), entry.fieldsExpireAt());
+  }
+
+  /** Makes a clean record dirty. */
+  void beforeChange(Entry entry) {
+    if (!isMoving && !clean.isEmpty()) {
+      int length = (int) clean.remove(entry.element());
+      if (length >= 0) {
+        erase(entry, length, dueAt(entry));
+      }
+    }
+  }
+
+  /** Runs what gives a key a new record. */
+  void store(Entry entry, Runnable storing) {
+    long old = entry.exists() ? entry.element() : 0;
+    int length = entry.exists() && entry.isCold() ? ColdRecord.bodyLength(entry) : -1;
+    long due = entry.exists() ? dueAt(entry) : 0;
+    storing.run();
+    if (length >= 0 && !isMoving) {
+      erase(entry, length, due);
+    }
+    unlist(entry.slot, old);
+    list(entry);
+  }
+
+  /** Called before a record is deleted. */
+  void beforeDelete(Entry entry) {
+    if (entry.isCold() && !isMoving) {
+      erase(entry, ColdRecord.bodyLength(entry), dueAt(entry));
+    }
+    unlist(entry.slot, entry.element());
+  }
+
+  void relocated(int slot, long old, long element) {
+    if (clean.containsKey(old)) {
+      clean.put(element, clean.remove(old));
+    }
+    int position = stubbable == null ? -1 : stubbable.positionOf(slot & slotMask, old);
+    if (stubbable != null && position >= 0) {
+      stubbable.replace(slot & slotMask, position, element);
+    }
+  }
+
+  void relocateTables(int slot, DefragStep step) {
+    if (stubbable != null) {
+      stubbable.relocate(slot, step);
+    }
+  }
+
+  void free() {
+    disk.drop(id);
+  }
+
+  /** Keeps the entries for the next run, and returns how many keys they have. */
+  public int keep() {
+    isKept = true;
+    return onDisk;
+  }
+
+  public void dropUnlessKept() {
+    if (!isKept) {
+      free();
+    }
+  }
+
+  private void list(Entry entry) {
+    if (stubbable != null
+        && !entry.isCold()
+        && entry.keyLength <= KEY_LENGTH_MAX
+        && (entry.isLinked() || entry.isObject() || entry.valueLength >= stubbedMin)) {
+      try {
+        stubbable.insert(entry.slot & slotMask, entry.element());
+        stubbableCount++;
+      } catch (StoreFullException full) {
+        // It stays in memory until it is written again.
+      }
+    }
+  }
+
+  private void unlist(int slot, long element) {
+    int position =
+        stubbable == null || element == 0 ? -1 : stubbable.positionOf(slot & slotMask, element);
+    if (stubbable != null && position >= 0) {
+      stubbable.remove(slot & slotMask, position);
+      stubbableCount--;
+    }
+  }
+
+  private void erase(Entry entry, int bodyLength, long dueAt) {
+    TierKey key = keyOf(entry);
+    disk.delete(key.bytes());
+    erasePieces(key, bodyLength);
+    if (hasDeadlines && dueAt != Partition.NEVER) {
+      disk.delete(key.deadline(dueAt));
+    }
+    count(entry, bodyLength, -1);
+  }
+
+  private void erasePieces(TierKey key, int bodyLength) {
+    for (int at = 0; bodyLength > PIECE && at < bodyLength; at += PIECE) {
+      disk.delete(key.piece(at));
+    }
+  }
+
+  private void count(Entry entry, int bodyLength, int sign) {
+    versions[entry.hash & STRIPES - 1]++;
+    onDisk += sign;
+    diskBytes += sign * ((long) ENTRY_BYTES + entry.keyLength + bodyLength);
+  }
+
+  /** Counts that a key, which a stub stands for, becomes absent (1) or stops being so (-1). */
+  private void countAbsent(Entry stub, int sign) {
+    if (sign > 0) {
+      filter.add(keyOf(stub).digest());
+      soonest = Math.min(soonest, dueAt(stub));
+    } else {
+      filter.remove(keyOf(stub).digest());
+    }
+    absent += sign;
+    absentBySlot[stub.slot & slotMask] += sign;
+    absentExpiring += stub.hasExpiry() ? sign : 0;
+    absentFieldExpiring += stub.hasFieldExpiry() ? sign : 0;
+    absentNewer += stub.isNewer() ? sign : 0;
+    long size = ColdRecord.size(stub);
+    long none = SizeHistogram.NONE;
+    partition.sizes().change(stub.type(), sign > 0 ? none : size, sign > 0 ? size : none);
+  }
+
+  // ---- to disk
+
+  /** How to move values to disk. */
+  public record Demotion(
+      Engine engine,
+      Compression compression,
+      EvictionPolicy policy,
+      long nowMillis,
+      boolean takesLarge,
+      boolean savesBits) {}
+
+  /** Notes that a command uses a record. */
+  public void used(Entry entry, long nowMillis) {
+    if (entry.isLinked() && partition.isLarge(entry)) {
+      largeHash = entry.hash;
+      largeUsedMillis = nowMillis;
+    }
+  }
+
+  /** How many records could give up memory. */
+  int demotable(Engine engine) {
+    return engine == Engine.DISK || stubbable == null ? partition.inMemory(false) : stubbableCount;
+  }
+
+  private KeyIndex candidates(Engine engine) {
+    if (engine == Engine.DISK) {
+      return partition.keys();
+    } else if (stubbable == null) {
+      stubbable = new KeyIndex(partition.arena(), slotMask + 1);
+      Entry entry = new Entry();
+      for (int i = 0; i <= slotMask; i++) {
+        int slot = shard.firstSlot() + i;
+        partition.keys().forEach(i, element -> list(partition.load(entry, slot, element)));
+      }
+    }
+    return stubbable;
+  }
+
+  private record Candidate(int slot, long element, long score) {}
+
+  /**
+   * Moves the coldest of a few records to disk.
+   *
+   * @return whether any has left
+   * @throws TierException if the disk cannot be written
+   */
+  boolean demoteSome(Demotion how) {
+    Entry entry = new Entry();
+    if (disk.writeFailure() != null && !clean.isEmpty()) { // reads must not fill the memory
+      long element = clean.keySet().iterator().nextLong();
+      int slot = (int) (clean.get(element) >>> 32);
+      return partition.findAgain(entry, slot, element) && demote(entry, how);
+    }
+    SampledKey key = new SampledKey(entry);
+    List<Candidate> sample = new ArrayList<>();
+    forSample(
+        how.engine,
+        SAMPLES,
+        entry,
+        each ->
+            sample.add(
+                new Candidate(
+                    each.slot, each.element(), key.score(how.policy, partition, how.nowMillis))));
+    sample.sort(Comparator.comparingLong(Candidate::score).reversed());
+    int wanted = sample.size() < SAMPLES ? 1 : DEMOTED_PER_SAMPLE;
+    int done = 0;
+    for (int i = 0; i < sample.size() && done < wanted; i++) {
+      Candidate best = sample.get(i);
+      done += partition.findAgain(entry, best.slot, best.element) && demote(entry, how) ? 1 : 0;
+    }
+    return done > 0;
+  }
+
+  /** Visits some candidates, which the visitor may change. */
+  private void forSample(Engine engine, int count, Entry entry, Partition.Visitor visitor) {
+    IntArrayList slots = new IntArrayList();
+    LongArrayList elements = new LongArrayList();
+    KeyIndex index = candidates(engine);
+    index.sample(Math.min(count, demotable(engine)), slots, elements);
+    for (int i = 0; i < elements.size(); i++) {
+      if (partition.findAgain(entry, shard.firstSlot() + slots.getInt(i), elements.getLong(i))) {
+        visitor.visit(entry);
+      }
+    }
+  }
+
+  /** Moves all values to disk that can go, however short; returns how many are left. */
+  public int demoteAll(Demotion how) {
+    stubbedMin = 0;
+    forSample(how.engine, Integer.MAX_VALUE, new Entry(), each -> demote(each, how));
+    return demotable(how.engine);
+  }
+
+  private boolean demote(Entry entry, Demotion how) {
+    long bytes = entry.recordBytes() + partition.bytesOutside(entry);
+    boolean isLarge = !entry.isString() && partition.isLarge(entry);
+    boolean isInUse =
+        entry.hash == largeHash && how.nowMillis - largeUsedMillis < LARGE_STAYS_MILLIS;
+    if (entry.keyLength > KEY_LENGTH_MAX
+        || bytes > VALUE_BYTES_MAX
+        || (isLarge && (isInUse || !how.takesLarge))) {
+      return false;
+    }
+    if (how.savesBits && bytes < PIECE && disk.writeFailure() == null) {
+      partition.beforeChange(entry);
+    }
+    try {
+      if (bodyLength(entry) < 0) {
+        if (!Heap.hasRoomFor(entry.isString() ? bytes : 3 * bytes)) {
+          return false;
+        }
+        write(entry, how.compression);
+      }
+      leave(entry, how.engine);
+      return true;
+    } catch (StoreFullException full) {
+      return false;
+    }
+  }
+
+  /** Makes a dirty record clean. */
+  private void write(Entry entry, Compression compression) {
+    partition.beforeChange(entry); // a snapshot of the disk that has begun lacks it
+    byte[] body = ColdRecord.body(partition, entry, compression, serializer);
+    byte[] stub = ColdRecord.stub(partition, entry, body.length).chunk;
+    TierKey key = keyOf(entry);
+    int at = 0;
+    try {
+      for (; body.length > PIECE && at < body.length; at += PIECE) {
+        disk.put(key.piece(at), Bytes.EMPTY, body, at, Math.min(PIECE, body.length - at));
+      }
+      disk.put(key.bytes(), stub, body, 0, body.length > PIECE ? 0 : body.length);
+    } catch (TierException e) {
+      erasePieces(key, at == 0 ? 0 : body.length);
+      throw e;
+    }
+    count(entry, body.length, 1);
+    markClean(entry, body.length);
+  }
+
+  private void markClean(Entry entry, int bodyLength) {
+    clean.put(entry.element(), (long) entry.slot << 32 | bodyLength);
+  }
+
+  /** Takes the value of a record that is not dirty out of memory. */
+  private void leave(Entry entry, Engine engine) {
+    long element = entry.element();
+    Entry stub = ColdRecord.stub(partition, entry, bodyLength(entry));
+    boolean keepsKey = engine == Engine.HYBRID;
+    if (!keepsKey && dueAt(stub) != Partition.NEVER) {
+      keepsKey = disk.writeFailure() != null && !entry.isCold();
+      if (!keepsKey) {
+        disk.put(keyOf(stub).deadline(dueAt(stub)), Bytes.EMPTY, Bytes.EMPTY, 0, 0);
+        hasDeadlines = true;
+      }
+    }
+    isMoving = true;
+    try {
+      if (keepsKey) {
+        partition.storeCopy(entry, partition, stub, entry.access());
+      } else {
+        partition.delete(entry);
+        countAbsent(stub, 1);
+      }
+      clean.remove(element);
+    } finally {
+      isMoving = false;
+    }
+  }
+
+  // ---- from disk
+
+  /** Whether a key that is not in memory may be absent; it reads nothing. */
+  public boolean mayBeAbsent(Entry entry) {
+    return absent(entry.slot) > 0 && filter.mayContain(keyOf(entry).digest());
+  }
+
+  /** The stub at the start of an entry on disk. */
+  private Entry parse(TierKey key, byte[] stored) {
+    Entry stub = new Entry();
+    stub.load(stored, 0, KeyIndex.element(key.hash(), -1));
+    stub.slot = key.slot();
+    return stub;
+  }
+
+  private @Nullable Entry read(DiskTier.View from, Entry of) {
+    TierKey key = keyOf(of);
+    byte[] stored = from.get(key.bytes());
+    Entry stub = stored == null ? null : parse(key, stored);
+    if (stub != null
+        && !(stub.keyLength == of.keyLength
+            && Bytes.equal(
+                stub.keyBytes, stub.keyOffset, of.keyBytes, of.keyOffset, of.keyLength))) {
+      throw TierException.damaged("an entry belongs to another key");
+    }
+    return stub;
+  }
+
+  /** Lends the record that a stub from disk stands for to a consumer. Needs no lock. */
+  private void open(DiskTier.View from, Entry stub, BiConsumer<Partition, Entry> to) {
+    int length = ColdRecord.bodyLength(stub);
+    if (length <= PIECE) {
+      ColdRecord.open(partition, stub, stub.chunk, stub.recordBytes(), serializer, to);
+      return;
+    }
+    byte[] body = ColdRecord.allocate(length);
+    TierKey key = keyOf(stub);
+    for (int at = 0; at < length; at += PIECE) {
+      byte[] piece = from.get(key.piece(at));
+      if (piece == null) {
+        throw TierException.damaged("a piece of a value is missing");
+      }
+      System.arraycopy(piece, 0, body, at, Math.min(PIECE, length - at));
+    }
+    ColdRecord.open(partition, stub, body, 0, serializer, to);
+  }
+
+  /** Lends the record that any stub of this partition stands for to a consumer. */
+  public void open(Entry stub, BiConsumer<Partition, Entry> to) {
+    Entry stored = read(disk.current(), stub);
+    if (stored == null) {
+      throw TierException.damaged("a value is missing");
+    }
+    open(disk.current(), stored, to);
+  }
+
+  /** Gives a key that is not in memory a stub, if it is absent. */
+  boolean find(Entry entry) {
+    Entry stub = mayBeAbsent(entry) ? read(disk.current(), entry) : null;
+    if (stub != null) {
+      install(entry, stub, partition, stub);
+    }
+    return stub != null;
+  }
+
+  /** Replaces a stub by its record. The entry's key must not lie in that stub. */
+  public void load(Entry entry) {
+    open(entry, (from, record) -> install(entry, entry, from, record));
+  }
+
+  /** Stores what has been read, for a key that is absent or a stub. */
+  private void install(Entry entry, Entry stub, Partition from, Entry record) {
+    boolean wasAbsent = !entry.exists();
+    int access = wasAbsent ? stub.access() : entry.access();
+    int length = ColdRecord.bodyLength(stub);
+    isMoving = true;
+    try {
+      if (from == partition) {
+        partition.storeCopy(entry, from, record, access);
+      } else {
+        partition.storeMoved(entry, from, record);
+        entry.setAccess(access);
+      }
+    } finally {
+      isMoving = false;
+    }
+    if (wasAbsent) {
+      countAbsent(stub, -1);
+    }
+    if (!entry.isCold()) {
+      markClean(entry, length);
+      if (entry.hasFieldExpiry()) { // its fields expire without notice
+        beforeChange(entry);
+      }
+    }
+  }
+
+  /** Whether looking up a key, and its value if wanted, would read the disk. */
+  public boolean needsRead(Entry entry, boolean withValue) {
+    return partition.findInMemory(entry) ? withValue && entry.isCold() : mayBeAbsent(entry);
+  }
+
+  /**
+   * Brings a key into memory, and holds the lock only before and after it reads. Does nothing if
+   * the key changes meanwhile. The caller holds no lock.
+   *
+   * @return about how many bytes it has read
+   */
+  public long prefetch(Entry entry, boolean withValue) {
+    int stripe = entry.hash & STRIPES - 1;
+    int version;
+    shard.lock();
+    try {
+      if (partition.isDropped() || !needsRead(entry, withValue)) {
+        return 0;
+      }
+      version = versions[stripe];
+    } finally {
+      shard.unlock();
+    }
+    Entry stub = read(disk.current(), entry);
+    if (stub == null) {
+      return 0;
+    }
+    BiConsumer<Partition, Entry> installer =
+        (from, record) -> {
+          shard.lock();
+          try {
+            if (!partition.isDropped()
+                && versions[stripe] == version
+                && needsRead(entry, withValue)) {
+              install(entry, stub, from, record);
+            }
+          } finally {
+            shard.unlock();
+          }
+        };
+    if (withValue) {
+      open(disk.current(), stub, installer);
+    } else {
+      installer.accept(partition, stub);
+    }
+    return ColdRecord.bodyLength(stub);
+  }
+
+  // ---- scans. Stubs from disk belong to no partition.
+
+  private void scan(DiskTier.View from, byte[] start, byte[] end, Predicate<Entry> visitor) {
+    from.scan(start, end, (key, stored) -> visitor.test(parse(new TierKey(key), stored)));
+  }
+
+  /** Visits the absent keys of a slot whose place in the order of SCAN is in a range. */
+  void scanAbsent(int slot, long from, long below, Predicate<Entry> visitor) {
+    Entry probe = new Entry();
+    scan(
+        disk.current(),
+        TierKey.start(id, slot, from),
+        TierKey.start(id, slot, below),
+        stub ->
+            partition.findInMemory(
+                    probe.key(stub.keyBytes, stub.keyOffset, stub.keyLength, slot, stub.hash))
+                || visitor.test(stub));
+  }
+
+  /** Points an entry at the stub of some absent key, of which there must be one. */
+  void random(Entry entry, RandomGenerator random) {
+    int local = 0;
+    for (int rank = random.nextInt(absent); rank >= absentBySlot[local]; local++) {
+      rank -= absentBySlot[local];
+    }
+    entry.absent();
+    Predicate<Entry> first =
+        stub -> {
+          entry.load(stub.chunk, 0, stub.element());
+          return false;
+        };
+    entry.slot = shard.firstSlot() + local;
+    scanAbsent(entry.slot, random.nextLong(TierKey.ORDERS), TierKey.ORDERS, first);
+    if (!entry.exists()) {
+      scanAbsent(entry.slot, 0, TierKey.ORDERS, first);
+    }
+    if (!entry.exists()) {
+      throw TierException.damaged("a key is missing");
+    }
+  }
+
+  /** The stubs of some keys on disk, from a random one on. Needs no lock. */
+  public List<Entry> sample(int count, RandomGenerator random) {
+    List<Entry> stubs = new ArrayList<>();
+    int slot = shard.firstSlot() + random.nextInt(shard.slots());
+    byte[] middle = TierKey.start(id, slot, random.nextLong(TierKey.ORDERS));
+    Predicate<Entry> collector = stub -> stubs.add(stub) && stubs.size() < count;
+    scan(disk.current(), middle, end(), collector);
+    if (stubs.size() < count) {
+      scan(disk.current(), TierKey.start(id, 0, 0), middle, collector);
+    }
+    return stubs;
+  }
+
+  private byte[] end() {
+    return TierKey.start(id, shard.firstSlot() + shard.slots(), 0);
+  }
+
+  /**
+   * Lends all records in a snapshot of the disk to a visitor, while that returns true. Needs no
+   * lock.
+   *
+   * @param slots null: all
+   */
+  public void forEach(
+      DiskTier.View snapshot, @Nullable BitSet slots, BiPredicate<Partition, Entry> visitor) {
+    boolean[] goesOn = {true};
+    int end = shard.firstSlot() + shard.slots();
+    for (int slot = shard.firstSlot(), next; slot < end && goesOn[0]; slot = next) {
+      next = slots == null ? end : slot + 1;
+      if (slots == null || slots.get(slot)) {
+        scan(
+            snapshot,
+            TierKey.start(id, slot, 0),
+            TierKey.start(id, next, 0),
+            stub -> {
+              open(snapshot, stub, (from, record) -> goesOn[0] = visitor.test(from, record));
+              return goesOn[0];
+            });
+      }
+    }
+  }
+
+  /**
+   * The names of some keys on disk that have expired, or have fields that did. Each is given once:
+   * the caller has to look it up. The caller holds no lock.
+   */
+  public List<byte[]> takeDue(long nowMillis, int most) {
+    List<byte[]> names = new ArrayList<>();
+    long[] next = {takeSoonest(nowMillis)};
+    if (next[0] > nowMillis) {
+      return names;
+    }
+    try {
+      long from = next[0];
+      long[] rest = {Partition.NEVER};
+      disk.current()
+          .scan(
+              TierKey.deadlines(id, from),
+              TierKey.deadlines(id, Partition.NEVER),
+              (deadline, nothing) -> {
+                long at = TierKey.timeOf(deadline);
+                if (at > nowMillis || names.size() == most) {
+                  rest[0] = at;
+                  return false;
+                }
+                TierKey key = TierKey.ofDeadline(deadline);
+                byte[] stored = disk.current().get(key.bytes());
+                if (stored != null) {
+                  names.add(parse(key, stored).copyKey());
+                }
+                return true;
+              });
+      next[0] = rest[0];
+    } finally {
+      expectDueAt(next[0]);
+    }
+    return names;
+  }
+
+  private long takeSoonest(long nowMillis) {
+    shard.lock();
+    try {
+      long was = soonest;
+      soonest = was > nowMillis ? was : Partition.NEVER;
+      return was;
+    } finally {
+      shard.unlock();
+    }
+  }
+
+  /** Makes {@link #takeDue} look at keys from this time on, again. */
+  public void expectDueAt(long millis) {
+    shard.lock();
+    try {
+      soonest = Math.min(soonest, millis);
+    } finally {
+      shard.unlock();
+    }
+  }
+
+  /** Counts all keys that an earlier run has left on disk as absent. */
+  void reopen() {
+    hasDeadlines = true;
+    scan(
+        disk.current(),
+        TierKey.start(id, 0, 0),
+        end(),
+        stub -> {
+          count(stub, ColdRecord.bodyLength(stub), 1);
+          countAbsent(stub, 1);
+          return true;
+        });
+  }
+}

@@ -1,0 +1,196 @@
+package io.hydrion.store;
+
+import io.hydrion.config.value.StoreOptions.Compression;
+import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.tier.Compressor;
+import io.hydrion.util.Bytes;
+import java.util.function.BiConsumer;
+
+/**
+ * The forms of a value that commands cannot use as it is.
+ *
+ * <p>A <i>body</i> is a value in one piece: its encoding (1 byte), its codec (1), its length (4),
+ * the length of all its bytes (4), and these bytes, compressed. They are those of its record, or
+ * what the {@link Serializer} makes of blocks and objects. A record with {@link
+ * Encoding#COMPRESSED} has a body for its value.
+ *
+ * <p>A <i>stub</i> is a record with {@link Encoding#COLD}, whose body is on disk. Its value is the
+ * length of the body (4), the size of the value (8), and the name of an object's type.
+ */
+public final class ColdRecord {
+  static final int STUB_BYTES = 12;
+
+  private static final int CODEC = 1;
+  private static final int VALUE_LENGTH = 2;
+  private static final int PLAIN_LENGTH = 6;
+  private static final int HEAD = 10;
+
+  /** Shorter values gain too little, and longer ones would hold a lock for too long. */
+  private static final int COMPRESSED_MIN = 128;
+
+  private static final int COMPRESSED_MAX = 4 << 20;
+
+  private static final Compression[] CODECS = Compression.values();
+
+  /** Turns values that lie outside their records into bytes, and back. Thread-safe. */
+  public interface Serializer {
+    byte[] write(Partition partition, Entry entry);
+
+    /** Builds a value apart from all keys, and lends it to a consumer. */
+    void read(byte[] bytes, BiConsumer<Partition, Entry> to);
+  }
+
+  private ColdRecord() {}
+
+  static byte[] allocate(int length) {
+    byte[] array = Heap.tryBytes(length);
+    if (array == null) {
+      throw StoreFullException.beforeChanges(length);
+    }
+    return array;
+  }
+
+  /** The body of a record that is no stub. */
+  static byte[] body(Partition partition, Entry entry, Compression codec, Serializer serializer) {
+    if (entry.isCompressed()) {
+      return entry.copyValue();
+    } else if (entry.isLinked() || entry.isObject()) {
+      byte[] bytes = serializer.write(partition, entry);
+      return body(entry, codec, bytes, 0, bytes.length);
+    }
+    return body(entry, codec, entry.chunk, entry.valueOffset, entry.valueBytes());
+  }
+
+  private static byte[] body(Entry entry, Compression codec, byte[] a, int off, int len) {
+    boolean tries = codec != Compression.NONE && len >= COMPRESSED_MIN && len <= COMPRESSED_MAX;
+    byte[] compressed = tries ? Compressor.compress(codec, a, off, len) : a;
+    boolean pays = tries && HEAD + compressed.length <= len - len / 8;
+    byte[] body = allocate(HEAD + (pays ? compressed.length : len));
+    body[0] = (byte) entry.encoding().id();
+    body[CODEC] = (byte) (pays ? codec : Compression.NONE).ordinal();
+    Bytes.putInt(body, VALUE_LENGTH, entry.valueLength);
+    Bytes.putInt(body, PLAIN_LENGTH, len);
+    System.arraycopy(pays ? compressed : a, pays ? 0 : off, body, HEAD, body.length - HEAD);
+    return body;
+  }
+
+  /** Whether a body is that of a string which may stay compressed in memory. */
+  private static boolean staysCompressed(byte[] body, int off) {
+    Encoding encoding = Encoding.of(body[off]);
+    return body[off + CODEC] != 0 && (encoding == Encoding.RAW || encoding == Encoding.TYPED);
+  }
+
+  /**
+   * Compresses a string where that pays. Not one that is appended to, which would take quadratic
+   * time. The entry has to be looked up again afterwards.
+   */
+  public static void compress(Partition partition, Entry entry, Compression codec) {
+    Encoding encoding = entry.encoding();
+    if (codec != Compression.NONE
+        && (encoding == Encoding.RAW || encoding == Encoding.TYPED)
+        && entry.valueLength >= COMPRESSED_MIN
+        && entry.valueLength <= COMPRESSED_MAX) {
+      byte[] body = body(entry, codec, entry.chunk, entry.valueOffset, entry.valueBytes());
+      if (staysCompressed(body, 0)) {
+        Entry compressed = copy(entry, Encoding.COMPRESSED, body, 0, body.length);
+        partition.storeCopy(entry, partition, compressed, entry.access());
+      }
+    }
+  }
+
+  /** A record outside all partitions, with the key and settings of another. */
+  private static Entry detached(Entry like, Encoding encoding, int length) {
+    Entry entry =
+        new Entry().key(like.keyBytes, like.keyOffset, like.keyLength, like.slot, like.hash);
+    long expireAt = like.expireAt();
+    long fieldsAt = like.fieldsExpireAt();
+    int flags = Entry.flagsFor(like.keyLength, length, expireAt, fieldsAt);
+    byte[] record = allocate(Entry.recordBytes(flags, like.keyLength, length));
+    int layout = like.type().id() | encoding.id() << 4;
+    int newer = like.flags() & Entry.NEWER;
+    entry.create(record, 0, like.address, layout, like.access(), length, expireAt, fieldsAt, newer);
+    entry.load(record, 0, entry.element());
+    return entry;
+  }
+
+  private static Entry copy(Entry like, Encoding encoding, byte[] a, int off, int len) {
+    Entry entry = detached(like, encoding, len);
+    System.arraycopy(a, off, entry.chunk, entry.valueOffset, len);
+    return entry;
+  }
+
+  /** The stub for a record that is none, outside all partitions. */
+  static Entry stub(Partition partition, Entry entry, int bodyLength) {
+    byte[] name = entry.isObject() ? Bytes.of(entry.typeName()) : Bytes.EMPTY;
+    Entry stub = detached(entry, Encoding.COLD, STUB_BYTES + name.length);
+    Bytes.putInt(stub.chunk, stub.valueOffset, bodyLength);
+    Bytes.putLong(stub.chunk, stub.valueOffset + 4, SizeHistogram.sizeOf(partition, entry));
+    System.arraycopy(name, 0, stub.chunk, stub.valueOffset + STUB_BYTES, name.length);
+    return stub;
+  }
+
+  static int bodyLength(Entry stub) {
+    return Bytes.getInt(stub.chunk, stub.valueOffset);
+  }
+
+  /** The size of the value of a stub or of a compressed string, for the {@link SizeHistogram}. */
+  static long size(Entry entry) {
+    return entry.isCold()
+        ? Bytes.getLong(entry.chunk, entry.valueOffset + 4)
+        : Bytes.getInt(entry.chunk, entry.valueOffset + VALUE_LENGTH);
+  }
+
+  /** A compressed string as a record outside all partitions, which can only be read. */
+  public static Entry decompressed(Entry entry) {
+    return flat(entry, entry.chunk, entry.valueOffset, entry.valueLength);
+  }
+
+  /** Points an entry at what {@link #decompressed} gives. */
+  public static void pointAtDecompressed(Entry entry) {
+    entry.load(decompressed(entry).chunk, 0, entry.element());
+  }
+
+  private static Entry flat(Entry like, byte[] body, int off, int len) {
+    Encoding encoding = Encoding.of(body[off]);
+    int n = Bytes.getInt(body, off + PLAIN_LENGTH);
+    Entry entry = detached(like, Encoding.RAW, n);
+    decompress(body, off, len, entry.chunk, entry.valueOffset);
+    entry.reshape(like.type().id() | encoding.id() << 4, Bytes.getInt(body, off + VALUE_LENGTH));
+    return entry;
+  }
+
+  private static void decompress(byte[] body, int off, int len, byte[] into, int at) {
+    int n = Bytes.getInt(body, off + PLAIN_LENGTH);
+    Compressor.decompress(CODECS[body[off + CODEC]], body, off + HEAD, len - HEAD, into, at, n);
+  }
+
+  /**
+   * Lends the record that a stub stands for to a consumer, with the partition that has its blocks.
+   * A string may still be compressed.
+   */
+  static void open(
+      Partition partition,
+      Entry stub,
+      byte[] body,
+      int off,
+      Serializer serializer,
+      BiConsumer<Partition, Entry> to) {
+    int len = bodyLength(stub);
+    Encoding encoding = Encoding.of(body[off]);
+    if (staysCompressed(body, off)) {
+      to.accept(partition, copy(stub, Encoding.COMPRESSED, body, off, len));
+    } else if (encoding == Encoding.LINKED || encoding == Encoding.HANDLE) {
+      byte[] bytes = allocate(Bytes.getInt(body, off + PLAIN_LENGTH));
+      decompress(body, off, len, bytes, 0);
+      serializer.read(
+          bytes,
+          (draft, built) ->
+              to.accept(
+                  draft,
+                  copy(stub, built.encoding(), built.chunk, built.valueOffset, built.valueLength)));
+    } else {
+      to.accept(partition, flat(stub, body, off, len));
+    }
+  }
+}

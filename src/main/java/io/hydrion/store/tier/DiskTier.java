@@ -1,0 +1,355 @@
+package io.hydrion.store.tier;
+
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.EncryptionKeys;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiPredicate;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An open {@link StorageEngine} whose values are checksummed and encrypted, and whose deletions
+ * never fail. Thread-safe, as long as only one thread at a time writes a key. Failures are {@link
+ * TierException}s.
+ */
+public final class DiskTier {
+  /** What is counted. */
+  public enum Count {
+    READS,
+    WRITES,
+    ERRORS
+  }
+
+  private static final Logger LOG = LogManager.getLogger(DiskTier.class);
+
+  private static final int SCAN_BATCH = 32;
+  private static final int TOMBSTONE_BYTES = 96;
+  private static final int WRITES_PER_LOOK = 256 * 1024;
+
+  /** What is left free for the log, snapshots, and the compactions that deletions need. */
+  private static final long RESERVE_MIN = 256L << 20;
+
+  private static final long RESERVE_MAX = 4L << 30;
+
+  private final StorageEngine engine;
+  private final Path directory;
+  private final FileStore volume;
+  private final @Nullable EncryptionKeys keys;
+  private final AtomicLong lastId = new AtomicLong();
+  private final LongAdder[] counts = {new LongAdder(), new LongAdder(), new LongAdder()};
+
+  /** Keys that the engine has failed to delete. They are hidden until it does. */
+  private final Set<ByteKey> tombstones = ConcurrentHashMap.newKeySet();
+
+  /** The same for the keys of partitions, which nobody reads any more. */
+  private final Set<Long> droppedIds = ConcurrentHashMap.newKeySet();
+
+  private final View current;
+  private final AtomicInteger writtenSinceLook = new AtomicInteger();
+  private volatile boolean isBehind;
+  private volatile boolean isFull;
+  private volatile @Nullable TierException writeFailure;
+
+  /**
+   * @param keys null: values are plaintext
+   */
+  public DiskTier(StorageEngine engine, Path directory, @Nullable EncryptionKeys keys)
+      throws IOException {
+    this.engine = engine;
+    this.directory = directory;
+    this.keys = keys;
+    volume = Files.getFileStore(directory);
+    current = new View(engine.current(), tombstones);
+    look();
+  }
+
+  /** Deletes a directory with all its content, if it exists. */
+  public static void deleteTree(Path root) throws IOException {
+    if (Files.exists(root)) {
+      try (Stream<Path> files = Files.walk(root)) {
+        for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+          Files.deleteIfExists(file);
+        }
+      }
+    }
+  }
+
+  /** A number for the keys of one partition, which all begin with it. */
+  public long newId() {
+    return lastId.incrementAndGet();
+  }
+
+  /** Keeps {@link #newId} from giving a number that is on disk from an earlier run. */
+  public void reserveIds(long upTo) {
+    lastId.accumulateAndGet(upTo, Math::max);
+  }
+
+  /** The first key of a partition, and the end of the one before. */
+  public static byte[] prefix(long id) {
+    return ByteBuffer.allocate(Long.BYTES).putLong(id).array();
+  }
+
+  /** The entries as they are now, or were at one moment. */
+  public final class View implements AutoCloseable {
+    private final StorageEngine.Reader reader;
+    private final Set<ByteKey> hidden;
+
+    private View(StorageEngine.Reader reader, Set<ByteKey> hidden) {
+      this.reader = reader;
+      this.hidden = hidden;
+    }
+
+    /** Null if there is none. The array has some bytes after the value. */
+    public byte @Nullable [] get(byte[] key) {
+      try {
+        count(Count.READS);
+        byte[] stored = isHidden(key) ? null : reader.get(key);
+        return stored == null ? null : unseal(key, stored);
+      } catch (IOException e) {
+        throw readFailure(e);
+      }
+    }
+
+    private boolean isHidden(byte[] key) {
+      return !hidden.isEmpty() && hidden.contains(new ByteKey(key));
+    }
+
+    /** Passes the entries of a range to a visitor, in order, while that returns true. */
+    public void scan(byte[] from, byte[] below, BiPredicate<byte[], byte[]> visitor) {
+      try {
+        for (byte[] next = from; ; ) {
+          List<Map.Entry<byte[], byte[]>> batch = reader.scan(next, below, SCAN_BATCH);
+          for (Map.Entry<byte[], byte[]> entry : batch) {
+            byte[] key = entry.getKey();
+            if (!isHidden(key) && !visitor.test(key, unseal(key, entry.getValue()))) {
+              return;
+            }
+            next = key;
+          }
+          if (batch.size() < SCAN_BATCH) {
+            return;
+          }
+          next = Arrays.copyOf(next, next.length + 1);
+        }
+      } catch (IOException e) {
+        throw readFailure(e);
+      }
+    }
+
+    @Override
+    public void close() {
+      if (this != current && reader instanceof StorageEngine.Snapshot snapshot) {
+        snapshot.close();
+      }
+    }
+  }
+
+  public View current() {
+    return current;
+  }
+
+  /** The entries of this moment, at which nobody writes. */
+  public View snapshot() {
+    try {
+      Set<ByteKey> hidden = Set.copyOf(tombstones); // first: a retry deletes, and then forgets
+      return new View(engine.snapshot(), hidden);
+    } catch (IOException e) {
+      throw readFailure(e);
+    }
+  }
+
+  private TierException readFailure(IOException e) {
+    count(Count.ERRORS);
+    return new TierException("cannot be read: " + OsErrors.text(e), e);
+  }
+
+  /** The checksum covers the key, so that no value passes for another's. */
+  private static int checksum(byte[] key, byte[] value, int length) {
+    CRC32C sum = new CRC32C();
+    sum.update(key);
+    sum.update(value, 0, length);
+    return (int) sum.getValue();
+  }
+
+  private byte[] unseal(byte[] key, byte[] stored) throws IOException {
+    byte[] value = keys == null ? stored : keys.decrypt(stored, "a value");
+    int length = value.length - Integer.BYTES;
+    if (length < 0 || Bytes.getInt(value, length) != checksum(key, value, length)) {
+      throw new IOException("a value has the wrong checksum");
+    }
+    return value;
+  }
+
+  /** Stores some bytes followed by others. After a failure, the key has no value. */
+  public void put(byte[] key, byte[] head, byte[] rest, int off, int len) {
+    TierException failure = writeFailure();
+    if (failure != null) {
+      throw failure;
+    }
+    int length = head.length + len;
+    byte[] value = Arrays.copyOf(head, length + Integer.BYTES);
+    System.arraycopy(rest, off, value, head.length, len);
+    Bytes.putInt(value, length, checksum(key, value, length));
+    try {
+      if (!tombstones.isEmpty()) {
+        synchronized (tombstones) { // a retry must not delete the new value
+          tombstones.remove(new ByteKey(key));
+        }
+      }
+      engine.put(key, keys == null ? value : keys.encrypt(value));
+      count(Count.WRITES);
+    } catch (IOException e) {
+      tombstones.add(new ByteKey(key));
+      throw failed(e);
+    }
+    if (writtenSinceLook.addAndGet(length) >= WRITES_PER_LOOK) {
+      look();
+    }
+  }
+
+  public void delete(byte[] key) {
+    try {
+      engine.delete(key);
+    } catch (IOException e) {
+      tombstones.add(new ByteKey(key));
+      TierException unused = failed(e);
+    }
+  }
+
+  /** Deletes all keys of a partition, soon. */
+  public void drop(long id) {
+    droppedIds.add(id);
+  }
+
+  private TierException failed(IOException e) {
+    count(Count.ERRORS);
+    TierException failure = new TierException("cannot be written: " + OsErrors.text(e), e);
+    if (writeFailure == null) {
+      LOG.error("{}. Full stores refuse writes until it works again.", failure.getMessage());
+    }
+    writeFailure = failure;
+    return failure;
+  }
+
+  /** Why nothing can be put; null if it can. */
+  public @Nullable TierException writeFailure() {
+    return isFull
+        ? new TierException("cannot be written: the disk is nearly full", null)
+        : writeFailure;
+  }
+
+  /** See {@link StorageEngine#isBehind}. */
+  public boolean isBehind() {
+    return isBehind;
+  }
+
+  /** Finds out whether the disk is behind, or full. */
+  public void look() {
+    writtenSinceLook.set(0);
+    isBehind = writeFailure == null && engine.isBehind();
+    try {
+      long total = volume.getTotalSpace();
+      long reserve = Math.min(total / 4, Math.clamp(total / 50, RESERVE_MIN, RESERVE_MAX));
+      boolean wasFull = isFull;
+      isFull = volume.getUsableSpace() < reserve;
+      if (isFull && !wasFull) {
+        LOG.error(
+            "Less than {} bytes are free for {}. Full stores refuse writes.", reserve, directory);
+      }
+    } catch (IOException e) {
+      LOG.debug("Cannot tell the free space of {}", directory, e); // a write will fail
+    }
+  }
+
+  /** Does the deletions that are left, and finds out whether a failure is over. */
+  public void catchUp() {
+    try {
+      for (Long id : droppedIds) {
+        engine.deleteRange(prefix(id), prefix(id + 1));
+        droppedIds.remove(id);
+      }
+      for (ByteKey key : tombstones) {
+        synchronized (tombstones) {
+          if (tombstones.contains(key)) {
+            engine.delete(key.bytes());
+            tombstones.remove(key);
+          }
+        }
+      }
+      if (writeFailure != null) {
+        engine.delete(prefix(0));
+        writeFailure = null;
+        LOG.warn("The disk tier can be written again");
+      }
+    } catch (IOException e) {
+      TierException unused = failed(e);
+    }
+    look();
+  }
+
+  /** Takes all that has been deleted out of the files. */
+  public void compact() throws IOException {
+    requireCaughtUp();
+    engine.compact();
+  }
+
+  private void requireCaughtUp() throws IOException {
+    catchUp();
+    TierException failure = writeFailure;
+    if (failure != null) {
+      throw new IOException(failure.getMessage(), failure);
+    }
+  }
+
+  /** The engine's memory in bytes. */
+  public long engineMemory() {
+    return engine.memory();
+  }
+
+  /** The heap that failed deletions take, in bytes. */
+  public long tombstoneMemory() {
+    return (long) TOMBSTONE_BYTES * tombstones.size();
+  }
+
+  /** The size of the engine's files in bytes. */
+  public long fileBytes() {
+    try (Stream<Path> files = Files.list(directory)) {
+      return files.mapToLong(file -> file.toFile().length()).sum();
+    } catch (IOException e) {
+      return 0;
+    }
+  }
+
+  private void count(Count what) {
+    counts[what.ordinal()].increment();
+  }
+
+  public long counted(Count what) {
+    return counts[what.ordinal()].sum();
+  }
+
+  /** Closes the engine; fails if its files may lack a change. */
+  public void close() throws IOException {
+    try (engine) {
+      requireCaughtUp();
+    }
+  }
+}

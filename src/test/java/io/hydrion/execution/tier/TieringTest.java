@@ -1,0 +1,390 @@
+package io.hydrion.execution.tier;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.RandomCommands;
+import io.hydrion.testing.StoreServers;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.WireClient;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Stores whose data is larger than their memory. */
+@ParameterizedClass
+@ValueSource(strings = {"hybrid", "disk"})
+class TieringTest extends StoreServers {
+  private static final int KEYS = 3000;
+  private static final long LIMIT = 512 * 1024;
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  @Parameter String engine;
+
+  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+
+  private Hydrion startWith(String options, String... directives) {
+    String store = "store s maxmemory " + LIMIT + " engine " + engine + options;
+    return start(
+        "a", Stream.concat(Stream.of(store), Stream.of(directives)).toArray(String[]::new));
+  }
+
+  private FaultyEngine faults() {
+    return requireNonNull(FaultyEngine.OPENED.get(directory.resolve("a/tier/data")));
+  }
+
+  private static String value(int i) {
+    return ("value-" + i + ".").repeat(200).substring(0, 1000);
+  }
+
+  private static HydrionClient fill(Hydrion server, String options) {
+    HydrionClient client = in(server, "s");
+    for (int i = 0; i < KEYS; i++) {
+      check(client, "SET key-" + i + " " + value(i) + options, "OK");
+    }
+    return client;
+  }
+
+  private static void checkAll(HydrionClient client, int from) {
+    IntStream.range(from, KEYS).forEach(i -> check(client, "GET key-" + i, value(i)));
+  }
+
+  /** The number of a key whose value is on disk, among those of {@link #fill}. */
+  private int coldKey(Hydrion server, HydrionClient client) {
+    for (int i = 0; ; i++) {
+      if (engine.equals("disk")
+          ? run(server.client(), "STORE.FILTER s key-" + i).equals(1L)
+          : (Long) run(client, "MEMORY USAGE key-" + i) < 500) {
+        return i;
+      }
+    }
+  }
+
+  private boolean tierContains(String text) throws IOException {
+    try (Stream<Path> files = Files.list(directory.resolve("a/tier/data"))) {
+      for (Path file : files.toList()) {
+        try {
+          if (Files.readString(file, ISO_8859_1).contains(text)) {
+            return true;
+          }
+        } catch (NoSuchFileException compacted) {
+          return tierContains(text);
+        }
+      }
+    }
+    return false;
+  }
+
+  @Test
+  void allKeysStay_andAreListedOnce_whileMemoryStaysWithinTheLimit() {
+    Hydrion server = startWith("");
+    HydrionClient client = fill(server, "");
+    String large =
+        new SplittableRandom(1).ints(300_000).boxed().toList().toString().replace(" ", "");
+    check(client, "SET large " + large, "OK");
+    IntStream.range(0, 40).forEach(i -> run(client, "RPUSH list " + large.substring(i, 50_000)));
+    IntStream.range(0, 2000).forEach(i -> run(client, "SET {tag}" + i + " " + value(i)));
+    clock.advanceMillis(2000);
+    checkAll(client, 0);
+    await().until(() -> number(server, "s", "used_memory") <= LIMIT);
+    assertThat(number(server, "s", "evicted_keys")).isZero();
+    check(client, "DBSIZE", KEYS + 2002L);
+    assertThat((List<?>) run(client, "KEYS *")).hasSize(KEYS + 2002).doesNotHaveDuplicates();
+    check(client, "GET large", large);
+    check(client, "LINDEX list 39", large.substring(39, 50_000));
+
+    Set<Object> seen = new HashSet<>();
+    SplittableRandom random = new SplittableRandom(seed);
+    Object cursor = "0";
+    do { // keys come and go between memory and disk meanwhile
+      List<?> reply = (List<?>) requireNonNull(run(client, "SCAN " + cursor + " COUNT 20"));
+      assertThat((List<?>) reply.get(1)).hasSizeLessThan(100);
+      seen.addAll((List<?>) reply.get(1));
+      cursor = reply.get(0);
+      random.ints(10, 0, 2000).forEach(i -> check(client, "GET {tag}" + i, value(i)));
+    } while (!cursor.equals("0"));
+    assertThat(seen).as("seed %d", seed).hasSize(KEYS + 2002);
+    assertThat(Stream.generate(() -> run(client, "RANDOMKEY")).limit(50).distinct())
+        .hasSizeGreaterThan(25)
+        .isSubsetOf(seen);
+
+    HydrionClient watcher = in(server, "s");
+    run(watcher, "WATCH key-1");
+    checkAll(client, 2);
+    check(client, "FLUSHDB", "OK");
+    run(watcher, "MULTI");
+    check(watcher, "EXEC", null);
+    check(client, "GET key-1", null);
+    assertThat(number(server, "s", "used_disk")).isZero();
+  }
+
+  /** One server keeps all values on disk after each command; the other is the model. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void randomCommands_meanTheSame_alsoDuringAFullSync(boolean isOnPrimary) {
+    String tiered = "tier-every-value " + engine;
+    Hydrion primary = start("a", isOnPrimary ? tiered : "hz 10");
+    RandomCommands commands = new RandomCommands(new SplittableRandom(seed), true);
+    HydrionClient client = primary.newClient();
+    Runnable changes =
+        () -> {
+          for (int i = 0; i < TestEffort.times(1500); i++) {
+            CommandTest.run(client, commands.next());
+            clock.advanceMillis(i % 100 == 0 ? 50 : 0);
+          }
+        };
+    changes.run();
+    run(primary.client(), "CONFIG SET rdb-key-save-delay 2000");
+    Hydrion replica =
+        start("b", "replicaof 127.0.0.1 " + primary.port(), isOnPrimary ? "hz 10" : tiered);
+    changes.run();
+    awaitSync(primary, replica);
+    changes.run();
+    run(primary.client(), "DEBUG SET-ACTIVE-EXPIRE 0");
+    awaitSync(primary, replica);
+    assertThat(run(replica.client(), "DEBUG DIGEST"))
+        .as("seed %d", seed)
+        .isEqualTo(run(primary.client(), "DEBUG DIGEST"));
+  }
+
+  @Test
+  void concurrentTransfers_loseNothing_andEachSnapshotIsOfOneMoment() throws Exception {
+    Hydrion server = startWith("");
+    HydrionClient admin = in(server, "s");
+    IntStream.range(0, 1500).forEach(i -> run(admin, "HSET a" + i + " n 0 pad " + value(i)));
+    String sum =
+        "local n = 0 for i = 0, 1499 do n = n + redis.call('HGET', 'a' .. i, 'n') end return n";
+    try (var threads = Executors.newFixedThreadPool(4)) {
+      List<CompletableFuture<Void>> writers = new ArrayList<>();
+      for (int t = 0; t < 4; t++) {
+        SplittableRandom random = new SplittableRandom(seed + t);
+        HydrionClient client = in(server, "s");
+        Runnable transfers =
+            () -> {
+              for (int i = 0; i < TestEffort.times(1000); i++) {
+                run(client, "HGET a" + random.nextInt(1500) + " n");
+                run(client, "MULTI");
+                run(client, "HINCRBY a" + random.nextInt(1500) + " n " + i);
+                run(client, "HINCRBY a" + random.nextInt(1500) + " n " + -i);
+                assertThat((List<?>) run(client, "EXEC")).allMatch(Long.class::isInstance);
+              }
+            };
+        writers.add(CompletableFuture.runAsync(transfers, threads));
+      }
+      for (int i = 0; i == 0 || !writers.getFirst().isDone(); i++) {
+        run(admin, "BGSAVE");
+        await()
+            .atMost(PATIENCE)
+            .until(() -> !("" + run(admin, "INFO")).contains("bgsave_in_progress:1"));
+        Path copy = Files.createDirectory(directory.resolve("copy" + i));
+        Files.copy(directory.resolve("a/dump.rdb"), copy.resolve("dump.rdb"));
+        try (Hydrion restored = start("copy" + i)) {
+          assertThat(CommandTest.run(in(restored, "s"), "EVAL", sum, "0"))
+              .as("seed %d", seed)
+              .isEqualTo(0L);
+        }
+      }
+      writers.forEach(CompletableFuture::join);
+    }
+    assertThat(CommandTest.run(admin, "EVAL", sum, "0")).as("seed %d", seed).isEqualTo(0L);
+  }
+
+  @Test
+  void pipeline_isLoadedOffTheEventLoop_andAReadThatIsOvertakenIsDropped() throws IOException {
+    Hydrion server = startWith("", "storage-engine faulty");
+    HydrionClient client = fill(server, "");
+    int cold = coldKey(server, client);
+    faults().readers.clear();
+    try (WireClient wire = new WireClient(server.port())) {
+      wire.send("SELECT s\r\nSTRLEN key-" + cold + "\r\n");
+      assertThat(List.of(wire.line(), wire.line())).containsExactly("+OK", ":1000");
+      assertThat(faults().readers).isNotEmpty().allMatch(name -> name.startsWith("hydrion-tier"));
+
+      int other = coldKey(server, client);
+      Runnable overtake =
+          () -> {
+            check(client, "SET key-" + other + " " + "n".repeat(500), "OK");
+            run(server.client(), "STORE.ALTER s MAXMEMORY 1 POLICY noeviction");
+            await().until(() -> number(server, "s", "keys_on_disk") == KEYS);
+          };
+      faults().afterRead.set(overtake);
+      assertThat(wire.ask("STRLEN key-" + other)).isEqualTo(":500");
+    }
+  }
+
+  @Test
+  void writerThatOutrunsTheDisk_waits() throws Exception {
+    Hydrion server = startWith("", "storage-engine faulty");
+    HydrionClient client = fill(server, "");
+    check(client, "SET hot v", "OK");
+    faults().isBehind = true;
+    CompletableFuture<?> writer = CompletableFuture.runAsync(() -> fill(server, ""));
+    await().until(() -> number(server, "s", "used_memory") > LIMIT + LIMIT / 64);
+    check(client, "GET hot", "v");
+    assertThat(writer).isNotDone();
+    assertThat(number(server, "s", "used_memory")).isLessThan(LIMIT + LIMIT / 8);
+    faults().isBehind = false;
+    writer.get();
+    checkAll(client, 0);
+  }
+
+  @Test
+  void diskThatCannotBeWritten_refusesWrites_servesReads_andBringsNothingBack() {
+    Hydrion server = startWith("", "storage-engine faulty");
+    HydrionClient client = fill(server, "");
+    faults().failsWrites = true;
+    IntStream.range(0, 100).forEach(i -> check(client, "DEL key-" + i, 1L));
+    Object error =
+        IntStream.range(0, KEYS)
+            .mapToObj(i -> run(client, "SET new-" + i + " " + value(i)))
+            .filter(reply -> !"OK".equals(reply))
+            .findFirst()
+            .orElseThrow();
+    assertThat(error).isEqualTo("-IOERR the disk tier cannot be written: No space left on device");
+    assertThat(number(server, "s", "tier_failing")).isEqualTo(1);
+    check(server.client(), "SET elsewhere v", "OK");
+    checkAll(client, 100);
+    assertThat(number(server, "s", "used_memory")).isLessThan(LIMIT + LIMIT / 8);
+    assertThat((List<?>) run(client, "KEYS key-*")).hasSize(KEYS - 100);
+    check(client, "SAVE", "OK");
+
+    faults().failsWrites = false;
+    await().until(() -> "OK".equals(run(client, "SET key-0 again")));
+    fill(server, "");
+    checkAll(client, 0);
+    assertThat(number(server, "s", "evicted_keys")).isZero();
+    server.close();
+    assertThat((List<?>) run(in(startWith(""), "s"), "KEYS key-*")).hasSize(KEYS - 100);
+  }
+
+  @Test
+  void damagedValue_isAnError_andFailsASnapshot() {
+    Hydrion server = startWith("", "storage-engine faulty");
+    HydrionClient client = fill(server, "");
+    int cold = coldKey(server, client);
+    faults().damagesReads = true;
+    String error = "-IOERR the disk tier cannot be read: a value has the wrong checksum";
+    check(client, "GET key-" + cold, error);
+    check(client, "APPEND key-" + cold + " more", error);
+    assertThat(run(client, "SAVE")).asString().startsWith("-ERR");
+    faults().damagesReads = false;
+    checkAll(client, 0);
+  }
+
+  @Test
+  void atMaxdisk_thePolicyApplies() {
+    Hydrion server = startWith(" maxdisk 1mb policy fifo");
+    HydrionClient client = fill(server, "");
+    await().until(() -> number(server, "s", "used_disk") <= 1 << 20);
+    assertThat(number(server, "s", "used_disk")).isGreaterThan(900_000);
+    assertThat(number(server, "s", "keys") + number(server, "s", "evicted_keys")).isEqualTo(KEYS);
+    assertThat(IntStream.range(0, 500).filter(i -> run(client, "EXISTS key-" + i).equals(1L)))
+        .hasSizeLessThan(25);
+    check(server.client(), "STORE.ALTER s MAXDISK 100kb POLICY noeviction", "OK");
+    check(client, "SET more v", "-OOM command not allowed when used disk > 'maxdisk'.");
+    check(client, "GET key-2999", value(2999));
+  }
+
+  @Test
+  void keysOnDisk_expireWithoutBeingRead() {
+    Hydrion server = startWith("");
+    HydrionClient client = in(server, "s");
+    check(client, "HSETEX hash EX 50 FIELDS 1 f " + value(0), 1L);
+    fill(server, " EX 100");
+    check(client, "PERSIST key-7", 1L);
+    check(client, "TTL key-8", 100L);
+    clock.advanceMillis(101_000);
+    await().atMost(PATIENCE).until(() -> run(client, "DBSIZE").equals(1L));
+    check(client, "GET key-7", value(7));
+    assertThat(number(server, "s", "used_disk")).isLessThan(2000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"appendonly yes", "save 3600 1"})
+  void afterACleanStop_onlyTheDiskEngineReopensInPlace_unlessTheFilesHaveChanged(String files)
+      throws IOException {
+    Hydrion server = startWith("", files);
+    HydrionClient client = fill(server, " EX 100");
+    check(client, "PERSIST key-1", 1L);
+    check(client, "RPUSH list a", 1L);
+    check(server.client(), "INCR count", 1L);
+    Object digest = run(client, "DEBUG DIGEST");
+    for (boolean isTouched : List.of(false, false, true)) {
+      server.close();
+      if (isTouched) {
+        Files.createDirectories(directory.resolve("a/appendonlydir"));
+        Files.writeString(directory.resolve("a/appendonlydir/stray"), "");
+      }
+      server = startWith("", files);
+      assertThat(number(server, "s", "tier_writes") == 0)
+          .isEqualTo(engine.equals("disk") && !isTouched);
+      check(server.client(), "DEBUG DIGEST", digest);
+      assertThat(number(server, "s", "expires")).isEqualTo(KEYS - 1);
+    }
+    check(in(server, "s"), "MOVE key-1 0", 1L); // a log cannot be replayed without that key
+    server.close();
+    Hydrion last = startWith("", files);
+    check(last.client(), "GET key-1", value(1));
+    clock.advanceMillis(101_000);
+    await().atMost(PATIENCE).until(() -> number(last, "s", "keys") == 1);
+  }
+
+  @Test
+  void purge_takesDeletedValuesOutOfTheFiles() throws IOException {
+    Hydrion server = startWith("");
+    HydrionClient client = in(server, "s");
+    check(client, "SET blob " + "large-secret".repeat(60_000), "OK");
+    check(client, "SET kept " + "large-public".repeat(60_000), "OK");
+    fill(server, "");
+    check(client, "DISK.PURGE", "OK");
+    assertThat(tierContains("large-secret") && tierContains("value-17.")).isTrue();
+    check(client, "DEL blob key-17", 2L);
+    check(client, "DISK.PURGE", "OK");
+    assertThat(tierContains("large-secret") || tierContains("value-17.")).isFalse();
+    checkAll(client, 18);
+  }
+
+  @Test
+  void encryption_coversKeysAndValues() throws IOException {
+    String keys = "encryption-key-file " + TestKeys.write(directory.resolve("keys"), 1);
+    Hydrion server = startWith("", keys, "appendonly yes");
+    check(fill(server, ""), "DISK.PURGE", "OK");
+    assertThat(number(server, "s", "tier_file_bytes")).isGreaterThan(2_000_000);
+    assertThat(tierContains("value-1") || tierContains("key-1")).isFalse();
+    server.close();
+    checkAll(in(startWith("", keys, "appendonly yes"), "s"), 0);
+  }
+
+  @Test
+  void engine_canBeChanged() {
+    Hydrion server = startWith("");
+    HydrionClient client = fill(server, "");
+    for (String next : List.of("hybrid", "disk", "hybrid", "memory MAXMEMORY 0")) {
+      check(client, "STORE.ALTER s ENGINE " + next, "OK");
+      checkAll(client, 0);
+      check(client, "DBSIZE", (long) KEYS);
+    }
+  }
+}
