@@ -12,6 +12,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** How a user logs in, and what it may do. Never modified once the user has it. */
@@ -22,6 +24,7 @@ public final class AclRules {
 
   private final CommandTable table;
   private final BooleanSupplier startsWithAllChannels;
+  private final ToIntFunction<String> numberOfStore;
   private boolean isEnabled;
   private boolean needsNoPassword;
   private boolean skipsSanitizing;
@@ -38,15 +41,24 @@ public final class AclRules {
    * @param startsWithAllChannels whether new users may use all channels ({@code
    *     acl-pubsub-default})
    */
-  AclRules(CommandTable table, BooleanSupplier startsWithAllChannels) {
+  AclRules(
+      CommandTable table,
+      BooleanSupplier startsWithAllChannels,
+      ToIntFunction<String> numberOfStore) {
+    this.numberOfStore = numberOfStore;
     this.table = table;
     this.startsWithAllChannels = startsWithAllChannels;
-    root = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+    root = newSelector();
+  }
+
+  private AclSelector newSelector() {
+    return new AclSelector(
+        table, startsWithAllChannels.getAsBoolean(), AllowedDatabases.all(numberOfStore));
   }
 
   /** The same permissions, to be changed for a user. */
   AclRules copy() {
-    AclRules copy = new AclRules(table, startsWithAllChannels);
+    AclRules copy = new AclRules(table, startsWithAllChannels, numberOfStore);
     copy.isEnabled = isEnabled;
     copy.needsNoPassword = needsNoPassword;
     copy.skipsSanitizing = skipsSanitizing;
@@ -127,11 +139,11 @@ public final class AclRules {
     isEnabled = false;
     skipsSanitizing = false;
     selectors.clear();
-    root = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+    root = newSelector();
   }
 
   private AclSelector selector(String rules) throws RuleException {
-    AclSelector selector = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+    AclSelector selector = newSelector();
     List<String> words = QuotedWords.split(rules);
     for (String rule : words == null ? List.<String>of() : words) {
       selector.apply(rule);
@@ -206,19 +218,42 @@ public final class AclRules {
   }
 
   /** Why a command may not run; null when it may. */
-  @Nullable Denial check(CommandSpec command, Arguments arguments) {
-    Denial denial = root.check(command, arguments);
+  @Nullable Denial check(CommandSpec command, Arguments arguments, int database) {
+    Denial denial = root.check(command, arguments, database);
     for (int i = 0; denial != null && i < selectors.size(); i++) {
-      Denial other = selectors.get(i).check(command, arguments);
+      Denial other = selectors.get(i).check(command, arguments, database);
       denial = other == null || other.precedes(denial) ? other : denial;
     }
     return denial;
   }
 
   /** Whether a command may run that reads keys whose names are not among its arguments. */
-  boolean allowAnyKey(CommandSpec command, Arguments arguments, boolean writes) {
+  boolean allowAnyKey(CommandSpec command, Arguments arguments, int database, boolean writes) {
     return all().stream()
-        .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments) == null);
+        .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments, database) == null);
+  }
+
+  /** Whether the databases of any selector pass a test. */
+  boolean anyDatabases(Predicate<AllowedDatabases> test) {
+    return test.test(root.databases())
+        || selectors.stream().anyMatch(selector -> test.test(selector.databases()));
+  }
+
+  /** Whether some selector may not use all databases. */
+  public boolean limitDatabases() {
+    return anyDatabases(databases -> !databases.areAll());
+  }
+
+  /** Whether one selector allows both a channel and the database whose notifications it carries. */
+  boolean allowMessage(byte[] channel) {
+    return !limitDatabases()
+        || all().stream()
+            .anyMatch(
+                p ->
+                    p.databases().hasChannel(channel, 0, channel.length)
+                        && (p.haveAllChannels()
+                            || AclSelector.allowsChannel(
+                                p.channels(), Bytes.string(channel), false)));
   }
 
   private List<AclSelector> all() {
@@ -243,9 +278,13 @@ public final class AclRules {
   // ---- descriptions
 
   /** What a selector allows, as rules. */
-  public record Description(String commands, String keys, String channels) {
+  public record Description(String commands, String keys, String channels, String databases) {
     private static Description of(AclSelector of) {
-      return new Description(of.describeCommands(), of.describeKeys(), of.describeChannels());
+      return new Description(
+          of.describeCommands(),
+          of.describeKeys(),
+          of.describeChannels(),
+          of.databases().toString());
     }
   }
 

@@ -17,8 +17,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commands, keys and channels that may be used together: what Redis calls a selector. A user may
- * run a command that any of its selectors allows. Never modified once a user has it.
+ * Commands, keys, channels and databases that may be used together: what Redis calls a selector. A
+ * user may run a command that any of its selectors allows. Never modified once a user has it.
  */
 final class AclSelector {
   /** Commands of Redis that do not exist here; rules may name them. */
@@ -36,6 +36,7 @@ final class AclSelector {
   private boolean hasAllCommands;
   private boolean hasAllKeys;
   private boolean hasAllChannels;
+  private AllowedDatabases databases;
 
   /** By command ID, the first arguments that allow an otherwise forbidden command. */
   private final Map<Integer, Set<String>> firstArguments = new HashMap<>();
@@ -46,13 +47,14 @@ final class AclSelector {
   /** The rules about commands since the last {@code +@all} or {@code -@all}. */
   private final List<String> commandRules = new ArrayList<>();
 
-  AclSelector(CommandTable table, boolean hasAllChannels) {
+  AclSelector(CommandTable table, boolean hasAllChannels, AllowedDatabases databases) {
+    this.databases = databases;
     this.table = table;
     this.hasAllChannels = hasAllChannels;
   }
 
   AclSelector copy() {
-    AclSelector copy = new AclSelector(table, hasAllChannels);
+    AclSelector copy = new AclSelector(table, hasAllChannels, databases);
     copy.commands.or(commands);
     copy.startsWithAll = startsWithAll;
     copy.hasAllCommands = hasAllCommands;
@@ -65,7 +67,11 @@ final class AclSelector {
   }
 
   boolean areUnlimited() {
-    return hasAllCommands && hasAllKeys && hasAllChannels;
+    return hasAllCommands && hasAllKeys && hasAllChannels && databases.areAll();
+  }
+
+  AllowedDatabases databases() {
+    return databases;
   }
 
   boolean haveAllChannels() {
@@ -79,7 +85,7 @@ final class AclSelector {
 
   // ---- rules
 
-  /** Applies a rule of ACL SETUSER about commands, keys or channels. */
+  /** Applies a rule of ACL SETUSER about commands, keys, channels or databases. */
   void apply(String rule) throws RuleException {
     switch (rule.toLowerCase(Locale.ROOT)) {
       case "allkeys", "~*" -> resetKeys(true);
@@ -88,6 +94,10 @@ final class AclSelector {
       case "resetchannels" -> resetChannels(false);
       case "allcommands", "+@all" -> resetCommands(true);
       case "nocommands", "-@all" -> resetCommands(false);
+      case "alldbs" -> databases = databases.reset(true);
+      case "resetdbs" -> databases = databases.reset(false);
+      case String lower when lower.startsWith("db=") ->
+          databases = databases.only(rule.substring(3));
       default -> {
         switch (rule.charAt(0)) {
           case '~' -> addKeys(rule.substring(1), KeyPattern.READ | KeyPattern.WRITE);
@@ -255,9 +265,11 @@ final class AclSelector {
   // ---- checks
 
   /** Why a command may not run; null when it may. */
-  @Nullable Denial check(CommandSpec command, Arguments arguments) {
+  @Nullable Denial check(CommandSpec command, Arguments arguments, int database) {
     if (!hasAllCommands && !command.has(CommandFlags.NO_AUTH) && !allows(command, arguments)) {
       return Denial.COMMAND;
+    } else if (databases.check(command, arguments, database) instanceof Denial elsewhere) {
+      return elsewhere;
     }
     Denial[] denial = {null};
     if (!hasAllKeys) {
@@ -363,6 +375,9 @@ final class AclSelector {
     }
     if (hasAllChannels || !channels.isEmpty()) {
       parts.add(describeChannels());
+    }
+    if (!databases.areAll()) {
+      parts.add(databases.toString());
     }
     parts.add(describeCommands());
     return String.join(" ", parts);

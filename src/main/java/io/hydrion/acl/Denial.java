@@ -5,12 +5,14 @@ import java.util.Locale;
 /**
  * Why a user may not run a command.
  *
- * @param argument the position of the key or channel that is refused; 0 for the command itself
+ * @param argument the position of the key, channel or database that is refused; 0 for the command
+ *     itself
  */
 public record Denial(Reason reason, int argument) {
   /** What a user lacks. When several apply, the last one in this order is reported. */
   public enum Reason {
     COMMAND,
+    DATABASE,
     KEY,
     AUTH,
     CHANNEL;
@@ -23,6 +25,9 @@ public record Denial(Reason reason, int argument) {
 
   static final Denial COMMAND = new Denial(Reason.COMMAND, 0);
 
+  /** For the selected database, or for all of them. */
+  public static final Denial DATABASE = new Denial(Reason.DATABASE, 0);
+
   /** Whether this denial takes precedence over another one. */
   boolean precedes(Denial other) {
     int order = reason.compareTo(other.reason);
@@ -32,11 +37,15 @@ public record Denial(Reason reason, int argument) {
   /**
    * The error without its code.
    *
-   * @param object the refused key or channel; empty: it is not shown
+   * @param object the refused key, channel or database; empty: it is not shown
    */
   public String describe(String user, String command, String object) {
     return switch (reason) {
       case COMMAND -> "User " + user + " has no permissions to run the '" + command + "' command";
+      case DATABASE ->
+          object.isEmpty()
+              ? "No permissions to access database"
+              : "User " + user + " has no permissions to access database " + object;
       case KEY, CHANNEL -> {
         String what = reason == Reason.KEY ? "key" : "channel";
         yield object.isEmpty()

@@ -27,22 +27,38 @@ public final class User {
     rules = value;
   }
 
-  /** Whether some command, key or channel is refused. */
+  /** Whether some command, key, channel or database is refused. */
   public boolean isLimited() {
     return !rules.areUnlimited();
   }
 
-  /** Why the user may not run a command; null when it may. */
-  public @Nullable Denial check(CommandSpec command, Arguments arguments) {
-    return rules.check(command, arguments);
+  /** Why the user may not run a command while a database is selected; null when it may. */
+  public @Nullable Denial check(CommandSpec command, Arguments arguments, int database) {
+    return rules.check(command, arguments, database);
+  }
+
+  /** The part of {@link #check} that depends on which stores there are. */
+  public boolean mayUseDatabases(CommandSpec command, Arguments arguments, int selected) {
+    return rules.anyDatabases(databases -> databases.check(command, arguments, selected) == null);
+  }
+
+  /** Whether reports may tell the user of a database. */
+  public boolean maySee(int database) {
+    return rules.anyDatabases(databases -> databases.has(database));
+  }
+
+  /** False for the keyspace notifications of a database that the user may not use. */
+  public boolean mayHear(byte[] channel) {
+    return rules.allowMessage(channel);
   }
 
   /**
    * Whether the user may run a command that reads, or also writes, keys whose names are not among
    * its arguments.
    */
-  public boolean mayAccessAnyKey(CommandSpec command, Arguments arguments, boolean writes) {
-    return rules.allowAnyKey(command, arguments, writes);
+  public boolean mayAccessAnyKey(
+      CommandSpec command, Arguments arguments, int database, boolean writes) {
+    return rules.allowAnyKey(command, arguments, database, writes);
   }
 
   @Override

@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BiConsumer;
+import java.util.function.ToIntFunction;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,7 @@ public final class Users {
   private final Settings settings;
   private final CommandTable table;
   private final Clock clock;
+  private final ToIntFunction<String> numberOfStore;
   private final AclLog log;
   private final Map<String, User> byName = new ConcurrentSkipListMap<>();
   private final User defaultUser;
@@ -73,8 +75,14 @@ public final class Users {
         public void removed(User user) {}
       };
 
-  /** Begins with the default user; {@link #start} must follow. */
-  public Users(Settings settings, CommandTable table, Clock clock) {
+  /**
+   * Begins with the default user; {@link #start} must follow.
+   *
+   * @param numberOfStore the database that has a name now; -1: none
+   */
+  public Users(
+      Settings settings, CommandTable table, Clock clock, ToIntFunction<String> numberOfStore) {
+    this.numberOfStore = numberOfStore;
     this.settings = settings;
     this.clock = clock;
     this.table = table;
@@ -120,7 +128,8 @@ public final class Users {
   }
 
   private AclRules newRules() {
-    return new AclRules(table, () -> settings.get(ACL_PUBSUB_DEFAULT).equals("allchannels"));
+    return new AclRules(
+        table, () -> settings.get(ACL_PUBSUB_DEFAULT).equals("allchannels"), numberOfStore);
   }
 
   private static void applyKnown(AclRules rights, String... rules) {

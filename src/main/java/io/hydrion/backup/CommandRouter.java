@@ -67,8 +67,8 @@ final class CommandRouter implements Closeable {
   private List<Command> batch = new ArrayList<>();
   private long batchBytes;
 
-  /** The highest database that is known to exist. */
-  private int highestDatabase;
+  /** The databases beside 0 that are known to exist. */
+  private final BitSet databases = new BitSet();
 
   CommandRouter(Deployment deployment, ShardMap map) {
     this(deployment, map, client -> {});
@@ -106,7 +106,7 @@ final class CommandRouter implements Closeable {
 
   /** Fails unless there is such a database. */
   void requireDatabase(int database) throws IOException {
-    if (database > highestDatabase) {
+    if (database > 0 && !databases.get(database)) {
       for (NodeClient client : primaries()) {
         try {
           client.select(database);
@@ -115,7 +115,7 @@ final class CommandRouter implements Closeable {
               "there are keys in database " + database + ", but " + e.getMessage(), e);
         }
       }
-      highestDatabase = database;
+      databases.set(database);
     }
   }
 
@@ -261,11 +261,11 @@ final class CommandRouter implements Closeable {
 
   /** The databases that have keys. */
   Set<Integer> databases() throws IOException {
-    Set<Integer> databases = new TreeSet<>();
+    Set<Integer> used = new TreeSet<>();
     for (NodeClient client : primaries()) {
-      databases.addAll(client.keyCounts().keySet());
+      used.addAll(client.keyCounts().keySet());
     }
-    return databases;
+    return used;
   }
 
   /** Passes on the keys of a database, a few at a time. */

@@ -26,6 +26,7 @@ final class Destination {
 
   private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)name=[\"']?(\\w+)");
 
+  final TargetStores stores;
   private final Deployment deployment;
   private final ShardMap map;
   private final Progress progress;
@@ -41,6 +42,7 @@ final class Destination {
   Destination(Deployment deployment, Progress progress) throws IOException {
     this.deployment = deployment;
     this.progress = progress;
+    stores = new TargetStores(progress);
     map = deployment.map().requireServed();
     try (CommandRouter router = newRouter(client -> {})) {
       for (Member node : map.primaries()) {

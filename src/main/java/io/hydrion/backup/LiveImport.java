@@ -70,9 +70,9 @@ public final class LiveImport implements Closeable {
     Destination destination = new Destination(target, progress);
     try (CommandRouter from = new CommandRouter(source, map);
         CommandRouter to = destination.newRouter(client -> {})) {
-      for (int database : from.databases()) {
-        to.requireDatabase(database);
-      }
+      Set<Integer> databases = from.databases();
+      destination.stores.check(to, TargetStores.numbers(from.primaries().getFirst()), databases);
+      destination.stores.suspendOwn(to, databases);
     }
     long compared;
     ScheduledExecutorService timer =
@@ -86,7 +86,12 @@ public final class LiveImport implements Closeable {
               TICK_MILLIS,
               TimeUnit.MILLISECONDS);
       compared = watch(destination, idleSeconds * 1000L);
+      try (CommandRouter to = destination.newRouter(client -> {})) {
+        var unusedNames = destination.stores.finish(to);
+      }
     } catch (IOException e) {
+      followers.forEach(ShardFollower::close);
+      destination.stores.abandon(target);
       progress.say("The target is no complete copy. Empty it before the next attempt.");
       throw e;
     } finally {

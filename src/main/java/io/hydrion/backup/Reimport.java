@@ -1,8 +1,10 @@
 package io.hydrion.backup;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.persistence.rdb.IgnoredKeys;
 import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -14,7 +16,9 @@ import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,6 +66,9 @@ public final class Reimport {
   private final class Sender implements RdbPayloads.Sink {
     private final CommandRouter router;
 
+    /** The names of the stores of the file, by database, until their first keys. */
+    private final Map<Integer, String> unchecked = new HashMap<>();
+
     Sender(CommandRouter router) {
       this.router = router;
     }
@@ -91,6 +98,13 @@ public final class Reimport {
       if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
         return; // with REPLACE, it would delete the cluster's key
       }
+      if (unchecked.remove(key.database()) instanceof String name
+          && !Integer.valueOf(key.database())
+              .equals(TargetStores.numbers(router.primaries().getFirst()).get(name))) {
+        throw new TransferException(
+            "there are keys in the store '%s', but it is no longer database %d"
+                .formatted(name, key.database()));
+      }
       List<Object> words = Destination.restoreCommand(key);
       if (replaces) {
         words.add("REPLACE");
@@ -108,6 +122,10 @@ public final class Reimport {
 
     @Override
     public void auxField(String name, RdbString field) throws IOException {
+      if (name.equals(RdbFileWriter.STORE_FIELD)) {
+        StoreDefinition store = StoreDefinition.of(field.text());
+        unchecked.put(store.number(), store.name());
+      }
       ShardContent.forEachRecord(
           name,
           field,

@@ -1,7 +1,10 @@
 package io.hydrion.backup;
 
+import static java.util.stream.Collectors.toMap;
+
 import io.hydrion.backup.Manifest.Part;
 import io.hydrion.backup.Manifest.ShardFile;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -16,6 +19,8 @@ import java.util.BitSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -111,12 +116,24 @@ public final class Restore {
       throws IOException {
     Destination destination = new Destination(target, progress);
     try (CommandRouter router = destination.newRouter(client -> {})) {
-      for (ShardContent shard : shards) {
-        router.requireDatabase(shard.highestDatabase);
-      }
+      List<StoreDefinition> stores =
+          shards.stream().flatMap(shard -> shard.stores.stream()).toList();
+      Set<Integer> databases = new TreeSet<>();
+      shards.forEach(shard -> databases.addAll(shard.databases));
+      destination.stores.check(
+          router,
+          stores.stream()
+              .collect(
+                  toMap(StoreDefinition::name, StoreDefinition::number, (first, next) -> first)),
+          databases);
       try {
+        for (StoreDefinition store : stores) {
+          destination.stores.add(router, store);
+        }
+        destination.stores.suspendOwn(router, databases);
         new Sender(destination, router, allowsEviction).sendAll();
       } catch (IOException e) {
+        destination.stores.abandon(target);
         progress.say("The target has only a part of the backup. Empty it before the next attempt.");
         throw e;
       }
@@ -162,6 +179,11 @@ public final class Restore {
       long evicted = checkEviction();
       destination.requireSamePrimaries(router);
       destination.requireKeys(router, evicted);
+      List<String> full = destination.stores.finish(router);
+      if (!full.isEmpty() && !allowsEviction) {
+        throw new TransferException(
+            "the stores " + full + " are over their limits, and evict keys: say --allow-eviction");
+      }
       if (evicted > 0) {
         progress.say("The target has evicted " + evicted + " keys.");
       }

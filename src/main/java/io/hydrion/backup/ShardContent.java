@@ -1,10 +1,12 @@
 package io.hydrion.backup;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.service.EventReplication;
 import io.hydrion.persistence.rdb.IgnoredKeys;
 import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -16,8 +18,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.LongConsumer;
 
 /** What a shard's file has in some slots; to find out, all of it is read and checked. */
@@ -27,7 +32,11 @@ final class ShardContent extends IgnoredKeys {
   private long read;
 
   long keys;
-  int highestDatabase;
+
+  /** The databases that have keys. */
+  final Set<Integer> databases = new TreeSet<>();
+
+  final Set<StoreDefinition> stores = new LinkedHashSet<>();
   final List<byte[]> functions = new ArrayList<>();
 
   /** The position of each stream's last reset, before which its records do not count. */
@@ -103,6 +112,9 @@ final class ShardContent extends IgnoredKeys {
 
   @Override
   public void auxField(RdbString name, RdbString value) {
+    if (name.text().equals(RdbFileWriter.STORE_FIELD)) {
+      stores.add(StoreDefinition.of(value.text()));
+    }
     hasRecords |= value.length() > 0 && name.text().equals(EventReplication.AUX_FIELD);
     try {
       forEachOwnRecord(
@@ -124,7 +136,7 @@ final class ShardContent extends IgnoredKeys {
   public void endKey() {
     if (isWanted) {
       keys++;
-      highestDatabase = Math.max(highestDatabase, database);
+      databases.add(database);
     }
   }
 

@@ -3,6 +3,8 @@ package io.hydrion.backup;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
@@ -13,6 +15,7 @@ import io.hydrion.util.io.Disk;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Locale;
 import java.util.Set;
@@ -154,8 +157,10 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   }
 
   @Override
-  public void auxField(String name, RdbString value) {
-    if (name.equals("repl-stream-db")) {
+  public void auxField(String name, RdbString value) throws IOException {
+    if (name.equals(RdbFileWriter.STORE_FIELD)) {
+      destination.stores.add(router, StoreDefinition.of(value.text()));
+    } else if (name.equals("repl-stream-db")) {
       database = Math.max(0, Integer.parseInt(value.text()));
     }
   }
@@ -228,6 +233,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       switch (name) {
         case "flushall", "flushdb" -> flush(name.equals("flushall"));
         case "function" -> changeFunctions(words);
+        case "store.create", "store.alter", "store.drop" ->
+            destination.stores.repeat(
+                router, name, Arrays.stream(words).skip(1).map(Bytes::string).toList());
         case "swapdb" -> swap(words);
         case "cluster" -> throw resharded();
         case "del", "unlink" -> {

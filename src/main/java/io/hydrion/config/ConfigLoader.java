@@ -175,7 +175,7 @@ final class ConfigLoader {
       case "store" -> {
         requireArguments(line, !arguments.isEmpty());
         try {
-          StoreDefinition store = StoreDefinition.of(String.join(" ", arguments));
+          StoreDefinition store = StoreDefinition.of(String.join(" ", arguments).strip());
           stores.put(store.name(), store);
         } catch (IllegalArgumentException e) {
           throw fault(line, String.valueOf(e.getMessage()));

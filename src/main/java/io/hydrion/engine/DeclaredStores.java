@@ -2,12 +2,22 @@ package io.hydrion.engine;
 
 import static io.hydrion.config.Directives.STORE;
 
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Settings;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicies;
+import io.hydrion.util.text.QuotedWords;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The {@code store} statements of the configuration. A primary applies them once its data is
@@ -31,7 +41,7 @@ final class DeclaredStores {
             command.forEach(worker.effects().begin(0, command.size())::word);
           }
         } catch (IllegalArgumentException e) {
-          throw STORE.error("Cannot use the store '" + declared.name() + "': " + e.getMessage());
+          throw unusable(declared, e);
         }
         worker.effects().append();
       }
@@ -54,5 +64,76 @@ final class DeclaredStores {
       return List.of();
     }
     return stores.alter(saved, declared.options(), true).definition().alteration();
+  }
+
+  /**
+   * Makes CONFIG REWRITE bring the statements up to date. It adds none: a statement would undo each
+   * later STORE.ALTER at the next start.
+   */
+  static void rewriteWithChanges(ServerContext context) {
+    List<StoreDefinition> declared = context.settings().declaredStores();
+    Stores stores = context.keyspace().stores();
+    // A store that is only missing, as on a replica or before the data is loaded, stays.
+    Set<String> neverDropped = ConcurrentHashMap.newKeySet();
+    declared.forEach(store -> neverDropped.add(store.name()));
+    stores.onDrop(neverDropped::remove);
+    context
+        .settings()
+        .rewriteLines(
+            STORE,
+            () -> {
+              List<String> lines = new ArrayList<>();
+              for (StoreDefinition store : declared) {
+                NamedStore current = stores.of(Math.max(0, stores.numberOf(store.name())));
+                if (current != null && current.definition().name().equals(store.name())) {
+                  lines.add(line(current.definition()));
+                } else if (neverDropped.contains(store.name())) {
+                  lines.add(line(store));
+                }
+              }
+              return lines;
+            });
+  }
+
+  private static String line(StoreDefinition store) {
+    List<String> words = new ArrayList<>(List.of(STORE.name(), store.name()));
+    if (store.number() > 0) {
+      words.addAll(List.of("number", Integer.toString(store.number())));
+    }
+    List<String> options = store.options().words();
+    List<String> defaults = StoreOptions.PLAIN.words();
+    for (int i = 1; i < options.size(); i += 2) {
+      if (!options.get(i).equals(defaults.get(i))) {
+        words.addAll(options.subList(i - 1, i + 1));
+      }
+    }
+    return QuotedWords.join(words);
+  }
+
+  /**
+   * Checks what the syntax of the statements does not tell, without creating a store.
+   *
+   * @throws io.hydrion.config.ConfigException if one would stop the start
+   */
+  static void check(Settings settings) {
+    Map<Integer, String> names = new HashMap<>();
+    for (StoreDefinition store : settings.declaredStores()) {
+      try {
+        String policy = NamedStore.policyName(store.options());
+        if (!policy.equals(StoreOptions.AUTOMATIC)) {
+          var unused = EvictionPolicies.create(policy);
+        }
+        if (store.number() > 0 && names.put(store.number(), store.name()) instanceof String other) {
+          throw new IllegalArgumentException(
+              "database " + store.number() + " is the store '" + other + "'");
+        }
+      } catch (IllegalArgumentException e) {
+        throw unusable(store, e);
+      }
+    }
+  }
+
+  private static ConfigException unusable(StoreDefinition store, IllegalArgumentException why) {
+    return STORE.error("Cannot use the store '" + store.name() + "': " + why.getMessage());
   }
 }

@@ -312,7 +312,7 @@ public final class Engine implements AutoCloseable {
     Sessions sessions = new Sessions();
     HotKeys hotKeys = new HotKeys(clock, shared, flags::setTracksKeys);
     Monitors monitors = new Monitors(clock, any -> flags.restrict(ServerFlags.MONITORED, any));
-    Users users = new Users(settings, table, clock);
+    Users users = new Users(settings, table, clock, keyspace.stores()::numberOf);
     AuditLog audit = new AuditLog(settings, clock);
     return new ServerContext(
         settings,
@@ -362,6 +362,7 @@ public final class Engine implements AutoCloseable {
   private void start() {
     Settings settings = context.settings();
     context.users().start();
+    DeclaredStores.rewriteWithChanges(context);
 
     context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));

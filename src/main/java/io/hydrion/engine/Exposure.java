@@ -69,6 +69,7 @@ public final class Exposure {
    */
   public static Exposure of(Settings settings) throws IOException {
     requireListener(settings);
+    DeclaredStores.check(settings);
     Exposure exposure = new Exposure(settings);
     Engine engine =
         Server.newEngine(settings, Clock.system(), Server.randomGenerator(), new FileDisk());

@@ -12,6 +12,7 @@ import io.hydrion.server.http.routes.MessageRoutes;
 import io.hydrion.server.http.routes.MetricsRoutes;
 import io.hydrion.server.http.routes.RedisRoutes;
 import io.hydrion.server.http.routes.StatusRoutes;
+import io.hydrion.server.http.routes.StoreRoutes;
 import io.hydrion.server.http.routes.TransactionRoutes;
 import io.vertx.ext.web.Router;
 import java.io.IOException;
@@ -26,6 +27,8 @@ final class HttpRoutes {
           "/multi-exec",
           "/v1/execute",
           "/cache/*",
+          "/stores",
+          "/stores/*",
           "/streams/:id",
           "/streams/:id/snapshot",
           "/all",
@@ -48,11 +51,13 @@ final class HttpRoutes {
         List.of(
             redis,
             new CacheRoutes(gateway),
+            new StoreRoutes(gateway),
             new TransactionRoutes(gateway),
             new EventGrpc(gateway, engine.events),
             new EventRoutes(gateway, engine.events),
             new MessageRoutes(gateway),
-            new MetricsRoutes(gateway, out -> InfoSections.reportAll(engine.sources, out)),
+            new MetricsRoutes(
+                gateway, (user, out) -> InfoSections.reportAll(engine.sources, user::maySee, out)),
             new ConfigRoutes(gateway),
             new ClusterRoutes(gateway, engine::cluster),
             new StatusRoutes(gateway));

@@ -3,8 +3,10 @@ package io.hydrion.execution;
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.acl.User;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Checks commands against the permissions of their client's user, and logs what is refused. */
@@ -17,11 +19,16 @@ public final class Authorization {
    * @param request the command, which may be nested in the client's current one
    */
   public static @Nullable Denial check(Session session, Request request, AclLog.Context context) {
+    return check(session, request, request.db().index(), context);
+  }
+
+  private static @Nullable Denial check(
+      Session session, Request request, int database, AclLog.Context context) {
     User user = session.account();
     if (user == null || !session.isLimited()) {
       return null;
     }
-    Denial denial = user.check(request.command(), request);
+    Denial denial = user.check(request.command(), request, database);
     if (denial != null) {
       int i = denial.argument();
       String object =
@@ -50,7 +57,7 @@ public final class Authorization {
     if (session.peer() == Session.Peer.NODE && request.command().name().equals("replconf")) {
       return null; // the node itself names its next client
     }
-    Denial denial = check(session, request, contextOf(session));
+    Denial denial = check(session, request, session.nextDatabase(), contextOf(session));
     return denial == null ? null : "NOPERM " + describe(denial, session, request);
   }
 
@@ -91,6 +98,23 @@ public final class Authorization {
     User user = request.session().account();
     return user == null
         || !user.isLimited()
-        || user.mayAccessAnyKey(request.command(), request, writes);
+        || user.mayAccessAnyKey(request.command(), request, request.db().index(), writes);
+  }
+
+  /** Checks again, under a command's locks, what a change of the stores may have made untrue. */
+  static void requireDatabases(Request request) {
+    User user = request.session().account();
+    if (user != null
+        && user.isLimited()
+        && !request.isReplaying()
+        && !user.mayUseDatabases(request.command(), request, request.db().index())) {
+      throw new CommandError("NOPERM " + describe(Denial.DATABASE, request.session(), request));
+    }
+  }
+
+  /** The databases that a report may show to the client. */
+  public static IntPredicate visibleDatabases(Request request) {
+    User user = request.session().account();
+    return database -> user == null || user.maySee(database);
   }
 }

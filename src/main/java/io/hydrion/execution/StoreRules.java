@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.Session;
 import io.hydrion.store.ColdKeys;
@@ -104,8 +105,16 @@ public final class StoreRules {
    * @throws CommandError if it cannot run
    */
   void begin(Request request) {
+    Authorization.requireDatabases(request);
     if (!stores.exists(request.db().index()) && !request.isGlobal()) {
       throw new CommandError("ERR the selected store has been dropped");
+    } else if (worker.isNested()
+        && request.command().has(CommandFlags.DENYOOM)
+        && !request.isReplaying()
+        && stores.of(request.db().index()) instanceof NamedStore store
+        && store.isOverrun()) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      throw new CommandError(Errors.OUT_OF_MEMORY);
     } else if (!(stores.tier() instanceof Stores.Tier tier)) {
       return;
     } else if (tier.disk().writeFailure() instanceof TierException failure

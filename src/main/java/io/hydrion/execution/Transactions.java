@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -12,6 +13,7 @@ import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.session.Watches;
+import io.hydrion.store.Stores;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -49,7 +51,7 @@ public final class Transactions {
 
   /** Starts queueing a client's commands. */
   public void begin(Session session) {
-    session.setTransaction(new Transaction());
+    session.setTransaction(new Transaction(session.database()));
   }
 
   /**
@@ -59,6 +61,9 @@ public final class Transactions {
    */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
   public boolean add(Session session, Transaction transaction, Request request) {
+    if (request.command().fullName().equals("select")) {
+      select(transaction, request);
+    }
     if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
     }
@@ -78,6 +83,17 @@ public final class Transactions {
       session.closeAfterReply();
     }
     return true;
+  }
+
+  private void select(Transaction transaction, Request request) {
+    Stores stores = context.keyspace().stores();
+    long number =
+        request.isLong(1)
+            ? request.longAt(1)
+            : stores.numberOf(request.text(1, StoreDefinition.NAME_MAX + 1));
+    if (stores.exists(number)) {
+      transaction.select((int) number);
+    }
   }
 
   /**
@@ -161,6 +177,7 @@ public final class Transactions {
   private static String reason(Denial denial) {
     return switch (denial.reason()) {
       case COMMAND -> "no permission to execute the command or subcommand";
+      case DATABASE -> "no permission to access the database";
       case KEY -> "no permission to touch the specified keys";
       case CHANNEL -> "no permission to access one of the channels used as arguments";
       case AUTH -> "no permission";

@@ -194,6 +194,8 @@ public enum Metric {
   DB_KEYS(GAUGE, "Keys of a database"),
   DB_KEYS_EXPIRING(GAUGE, "Keys with an expiry"),
   DB_AVG_TTL_SECONDS(GAUGE, "Their average time to live, sampled"),
+  STORES(GAUGE, "Named stores, including those without series"),
+  STORE_INFO(GAUGE, "The settings of a store, in labels"),
   COMMANDS_TOTAL(COUNTER, "Calls of a command"),
   COMMANDS_DURATION_SECONDS_TOTAL(COUNTER, "Time in a command"),
   COMMANDS_REJECTED_CALLS_TOTAL(COUNTER, "Calls refused before they ran"),
@@ -207,6 +209,9 @@ public enum Metric {
   LATENCY_SPIKE_DURATION_SECONDS(GAUGE, "How long it took"),
   CONFIG_MAXCLIENTS(GAUGE, "The directive maxclients"),
   CONFIG_MAXMEMORY(GAUGE, "The directive maxmemory");
+
+  /** How all names for Prometheus begin. */
+  public static final String PREFIX = "redis_";
 
   private static final String UNUSED = "Always 0; for dashboards made for Redis";
 
@@ -229,6 +234,6 @@ public enum Metric {
   Metric(Type type, String exportedAs, String help) {
     this.type = type;
     this.help = help;
-    prometheusName = "redis_" + (exportedAs.isEmpty() ? field : exportedAs);
+    prometheusName = PREFIX + (exportedAs.isEmpty() ? field : exportedAs);
   }
 }

@@ -16,6 +16,9 @@ public interface MetricSink {
    */
   default void sample(Metric metric, Object value, String... labels) {}
 
+  /** A sample of a metric that follows from another report; its name has no prefix. */
+  default void sample(String name, Metric.Type type, String help, Object value, String... labels) {}
+
   /** The totals of a summary, after its quantiles. */
   default void totals(Metric metric, long sum, long count, String... labels) {}
 

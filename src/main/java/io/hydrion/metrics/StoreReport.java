@@ -4,17 +4,69 @@ import io.hydrion.config.value.StoreOptions;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
+import io.hydrion.store.Stores;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The settings and statistics of a store, as STORE.INFO shows them. */
 public final class StoreReport {
+  /** How many stores get series. */
+  private static final int SAMPLED_MAX = 256;
+
+  /** How the fields begin that are the same for all stores. */
+  private static final String TIER = "tier_";
+
+  private static final Pattern NUMBER = Pattern.compile("\\d+(\\.\\d+)?");
+  private static final Set<String> COUNTERS =
+      Stream.concat(
+              Arrays.stream(NamedStore.Count.values()).map(Enum::name),
+              Arrays.stream(DiskTier.Count.values()).map(count -> TIER + count))
+          .map(name -> name.toLowerCase(Locale.ROOT))
+          .collect(Collectors.toUnmodifiableSet());
+
   private StoreReport() {}
+
+  /** Reports each number of {@link #of} as a metric, for the stores with the lowest numbers. */
+  public static void sample(Stores stores, IntPredicate isVisible, MetricSink out) {
+    List<NamedStore> visible =
+        stores.all().stream().filter(store -> isVisible.test(store.database())).toList();
+    out.sample(Metric.STORES, visible.size());
+    visible.stream().limit(SAMPLED_MAX).forEach(store -> sample(store, out));
+  }
+
+  private static void sample(NamedStore store, MetricSink out) {
+    String name = store.definition().name();
+    List<String> options = store.options().words();
+    List<String> labels = new ArrayList<>(List.of("store", name, "db", "db" + store.database()));
+    of(store)
+        .forEach(
+            (field, value) -> {
+              String help = field + " of STORE.INFO";
+              boolean isShared = field.startsWith(TIER);
+              String metric = (isShared ? "" : "store_") + field.replace('.', '_');
+              String[] owner = isShared ? new String[0] : new String[] {"store", name};
+              if (COUNTERS.contains(field)) {
+                out.sample(metric + "_total", Metric.Type.COUNTER, help, value, owner);
+              } else if (NUMBER.matcher(value.toString()).matches()) {
+                out.sample(metric, Metric.Type.GAUGE, help, value, owner);
+              } else if (options.contains(field)) {
+                labels.addAll(List.of(field, value.toString()));
+              }
+            });
+    out.sample(Metric.STORE_INFO, 1, labels.toArray(String[]::new));
+  }
 
   /** The fields by name, in order; each is a {@link Long} or a {@link String}. */
   public static Map<String, Object> of(NamedStore store) {
@@ -61,7 +113,7 @@ public final class StoreReport {
     fields.put("tier_memory", disk == null ? 0 : disk.engineMemory());
     for (DiskTier.Count count : DiskTier.Count.values()) {
       fields.put(
-          "tier_" + count.name().toLowerCase(Locale.ROOT), disk == null ? 0 : disk.counted(count));
+          TIER + count.name().toLowerCase(Locale.ROOT), disk == null ? 0 : disk.counted(count));
     }
   }
 }

@@ -19,6 +19,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
+import io.hydrion.store.NamedStore;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
@@ -144,7 +145,9 @@ final class CommandCaller {
     assert running != null && current != null;
     CommandSpec command = resolve(running, args.length);
     User user = current.session.account();
-    return command == null ? null : user == null || user.check(command, running) == null;
+    return command == null
+        ? null
+        : user == null || user.check(command, running, session.database()) == null;
   }
 
   /** Points the request at the arguments, and finds the command that they call. */
@@ -177,6 +180,9 @@ final class CommandCaller {
           + Authorization.describe(denial, current.session, request);
     } else if (current.isReadOnly && command.has(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) {
       return "ERR Write commands are not allowed from read-only scripts.";
+    } else if (command.has(CommandFlags.DENYOOM)
+        && enterStore(current, request) instanceof String full) {
+      return full;
     } else if (!command.has(CommandFlags.WRITE) || current.hasWritten) {
       return null;
     } else if (request.isReplaying() || current.session.isPrimary()) {
@@ -189,6 +195,27 @@ final class CommandCaller {
     return error == null && current.lacksMemory && command.has(CommandFlags.DENYOOM)
         ? Errors.OUT_OF_MEMORY
         : error;
+  }
+
+  /**
+   * Checks a store before the first write after a SELECT, as the first one is at the start.
+   *
+   * @return the error if it is full
+   */
+  private @Nullable String enterStore(ScriptRun current, Request request) {
+    int database = session.database();
+    if (database == current.admittedDatabase
+        || request.isReplaying()
+        || current.session.isPrimary()) {
+      return null;
+    }
+    NamedStore store = context.keyspace().stores().of(database);
+    if (store != null && store.refusal() instanceof String error) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      return error;
+    }
+    current.admittedDatabase = database;
+    return null;
   }
 
   // ---- arguments

@@ -30,6 +30,9 @@ final class ScriptRun {
   /** Whether commands that need memory are refused, because there was none left at the start. */
   final boolean lacksMemory;
 
+  /** The database that was last checked for room. */
+  int admittedDatabase;
+
   /** The slot that the script is bound to, as in {@link Session#onlySlot}. */
   final int onlySlot;
 
@@ -53,6 +56,7 @@ final class ScriptRun {
     this.isFunction = isFunction;
     this.caller = caller;
     session = caller.session();
+    admittedDatabase = session.database();
     words = new byte[isFunction ? caller.argc() : 0][];
     for (int i = 0; i < words.length; i++) {
       words[i] = caller.copy(i);

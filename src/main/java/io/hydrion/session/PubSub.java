@@ -284,7 +284,8 @@ public final class PubSub {
     int receivers = 0;
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
       Session session = entry.getKey();
-      if (audience.test(session)) {
+      if (audience.test(session)
+          && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
         messenger.deliver(session, message.bytes(session.isResp3()), entry.getValue());
         receivers++;
       }

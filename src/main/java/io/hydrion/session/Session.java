@@ -320,6 +320,12 @@ public final class Session implements LogTags.Source {
     return (restrictions & LIMITED) != 0;
   }
 
+  /** False for the keyspace notifications of a database that the client may not use. */
+  public boolean mayHear(byte[] channel) {
+    User current = account;
+    return current == null || !isLimited() || current.mayHear(channel);
+  }
+
   public boolean isAuthenticated() {
     return (restrictions & UNAUTHENTICATED) == 0;
   }
@@ -462,6 +468,12 @@ public final class Session implements LogTags.Source {
   /** The client's commands since MULTI; null outside a transaction. */
   public @Nullable Transaction transaction() {
     return transaction;
+  }
+
+  /** The database of the client's next command, after any SELECT that it has queued. */
+  public int nextDatabase() {
+    Transaction queued = transaction;
+    return queued == null ? database : queued.database();
   }
 
   public boolean isInTransaction() {

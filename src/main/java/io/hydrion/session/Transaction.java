@@ -3,6 +3,8 @@ package io.hydrion.session;
 import io.hydrion.commandspec.CommandFlags;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** The commands that a client has queued since MULTI. */
 public final class Transaction {
@@ -15,6 +17,31 @@ public final class Transaction {
 
   private volatile long memory;
   private volatile int size;
+  private final int firstDatabase;
+  private int database;
+
+  /** By database, the bytes of the writes that need memory in others than the first. */
+  private final Map<Integer, Long> bytesElsewhere = new TreeMap<>();
+
+  /** Begins a transaction of a client that has selected a database. */
+  public Transaction(int selected) {
+    firstDatabase = selected;
+    database = selected;
+  }
+
+  /** The database in which the next queued command will run. */
+  public int database() {
+    return database;
+  }
+
+  /** Notes that a SELECT has been queued. */
+  public void select(int number) {
+    database = number;
+  }
+
+  public Map<Integer, Long> bytesElsewhere() {
+    return bytesElsewhere;
+  }
 
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
   public void add(QueuedCommand command) {
@@ -23,6 +50,9 @@ public final class Transaction {
     lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
     memory += command.memory();
     size = commands.size();
+    if (database != firstDatabase && (command.flags() & CommandFlags.DENYOOM) != 0) {
+      bytesElsewhere.merge(database, (long) command.memory(), Long::sum);
+    }
   }
 
   public List<QueuedCommand> commands() {

@@ -154,6 +154,13 @@ public final class NamedStore {
     return !isLimited() || bytes <= options.maxmemory();
   }
 
+  /** Whether it has twice a limit, which ends even the writes of a transaction or script. */
+  public boolean isOverrun() {
+    return isLimited()
+        && ((memory() / 2 > options().maxmemory() && !hasValuesToDemote())
+            || (isTiered() && !canHold(sumCold(ColdKeys::diskBytes) / 2)));
+  }
+
   // ---- the disk tier
 
   public boolean isTiered() {

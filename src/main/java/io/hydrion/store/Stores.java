@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -49,6 +50,7 @@ public final class Stores {
   private volatile Map<String, NamedStore> byName = Map.of();
   private volatile int databases;
   private volatile boolean isUsed;
+  private volatile Consumer<String> onDrop = name -> {};
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
 
   private volatile @Nullable Tier tier;
@@ -133,6 +135,15 @@ public final class Stores {
     return found == null && name.equals(StoreDefinition.DEFAULT_NAME)
         ? new NamedStore(keyspace, 0)
         : found;
+  }
+
+  /** The database of the store with a name; -1 if there is none. */
+  public int numberOf(String name) {
+    NamedStore found = byName.get(name);
+    if (found == null) {
+      return name.equals(StoreDefinition.DEFAULT_NAME) ? 0 : -1;
+    }
+    return found.database();
   }
 
   public StoreOptions options(int database) {
@@ -256,8 +267,16 @@ public final class Stores {
 
   /** Forgets a store, which has no keys. */
   public synchronized void drop(int database) {
+    if (byDatabase[database] instanceof NamedStore store) {
+      onDrop.accept(store.definition().name());
+    }
     byDatabase[database] = null;
     index();
+  }
+
+  /** Sets a listener that is told the name of each store that is dropped. */
+  public void onDrop(Consumer<String> listener) {
+    onDrop = listener;
   }
 
   /** Forgets all stores, which have no keys. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.ImportTool;
 import io.hydrion.cli.Keygen;
@@ -15,6 +16,7 @@ import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SimulatedDisk;
@@ -559,5 +561,96 @@ class BackupTest extends Deployments {
       assertSucceeds(tool.run(words.subList(2, words.size())));
       assertThat(call(target, "GET a")).isEqualTo("1");
     }
+  }
+
+  private static String inStore(Hydrion server, String store, String command) {
+    try (HydrionClient client = server.newClient()) {
+      client.call("SELECT", store);
+      return String.valueOf(CommandTest.run(client, command.split(" ")));
+    }
+  }
+
+  @Test
+  void stores_comeBackWithTheirNumbers_andGiveNoKeyATtl() throws IOException {
+    Hydrion source = server();
+    for (String store :
+        List.of(
+            "gone",
+            "pages MAXMEMORY 5mb TTL 100",
+            "logins POLICY session",
+            "empty",
+            "cold MAXMEMORY 8mb ENGINE disk PERSIST no")) {
+      call(source, "STORE.CREATE " + store);
+    }
+    call(source, "STORE.DROP gone");
+    call(source, "STORE.ALTER default TTL 50");
+    call(source, "ACL SETUSER tenant on nopass +@all ~* db=pages");
+    List<String> stores = List.of("default", "pages", "logins", "cold");
+    for (String store : stores) {
+      inStore(source, store, "SET k " + store);
+      inStore(source, store, "PERSIST k");
+    }
+    for (int i = 0; i < 200; i++) {
+      inStore(source, "cold", "SETRANGE large" + i + " 100000 x");
+    }
+    assertSucceeds(backup(source.port()));
+
+    assertFails(
+        restore(server("store", "pages").port()),
+        "the store 'pages' must be database 17, but the target has the store 'pages' as database"
+            + " 16");
+    Hydrion taken = server("store", "mine number 18");
+    assertFails(restore(taken.port()), "the target has the store 'mine' as database 18");
+    assertThat(call(taken, "STORE.LIST")).isEqualTo("[default, 0, mine, 18]");
+
+    Hydrion target = server("store", "pages number 17 ttl 1");
+    assertSucceeds(restore(target.port()));
+    assertThat(inStore(target, "cold", "DBSIZE")).isEqualTo("201");
+    assertThat(output()).contains("store 'pages' gets the options of the source");
+    for (String command : List.of("STORE.LIST", "ACL LIST")) {
+      assertThat(call(target, command)).isEqualTo(call(source, command));
+    }
+    for (String store : stores) {
+      assertThat(call(target, "STORE.INFO " + store))
+          .startsWith(call(source, "STORE.INFO " + store).split("keys, ", -1)[0]);
+      assertThat(inStore(target, store, "GET k")).isEqualTo(store);
+      assertThat(inStore(target, store, "TTL k")).isEqualTo("-1");
+    }
+  }
+
+  @Test
+  void storeThatIsTooSmall_evictsOnlyWithPermission() throws IOException {
+    Hydrion source = server();
+    for (int i = 0; i < 30; i++) {
+      inStore(source, "3", "SETRANGE k" + i + " 100000 x");
+    }
+    assertSucceeds(backup(source.port()));
+    String small = "small number 3 maxmemory 1mb ttl 9 policy ";
+    assertFails(restore(server("store", small + "fifo").port()), "say --allow-eviction");
+    assertSucceeds(restore(server("store", small + "fifo").port(), "--allow-eviction"));
+    assertThat(output()).contains("The store 'small' is full, and evicts keys.");
+    String[] cold = {"store", small + "fifo engine disk maxdisk 1mb"};
+    assertFails(restore(server(cold).port()), "say --allow-eviction");
+    assertSucceeds(restore(server(cold).port(), "--allow-eviction"));
+    Hydrion queue = server("store", small + "noeviction");
+    assertSucceeds(restore(queue.port()));
+    assertThat(call(queue, "STORE.INFO small"))
+        .contains("maxmemory, 1048576", "ttl, 9,", "keys, 30, expires, 0");
+  }
+
+  @Test
+  void reimport_putsNoKeyIntoAnotherStoreWithTheSameNumber() throws IOException {
+    Hydrion source = server("store", "mine");
+    inStore(source, "mine", "SET k v");
+    assertSucceeds(backup(source.port()));
+    Path file = folder().resolve("shard-0.rdb");
+    Hydrion other = server("store", "theirs");
+    assertThatThrownBy(
+            () -> new Reimport("*", false).run(new FileDisk(), file, deployment(other.port())))
+        .hasMessageContaining("'mine', but it is no longer database 16");
+    assertThat(inStore(other, "theirs", "DBSIZE")).isEqualTo("0");
+    inStore(source, "mine", "DEL k");
+    new Reimport("*", false).run(new FileDisk(), file, deployment(source.port()));
+    assertThat(inStore(source, "mine", "GET k")).isEqualTo("v");
   }
 }

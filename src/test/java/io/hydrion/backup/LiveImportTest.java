@@ -281,4 +281,33 @@ class LiveImportTest extends Deployments {
     follow(deployment(source.port()), target).assertFailsWith("must be empty");
     follow(deployment(target.port()), target).assertFailsWith("the source is the target");
   }
+
+  @Test
+  void stores_areCopied_andSoAreTheirChanges() throws Exception {
+    Hydrion source = server("store", "early ttl 100");
+    Hydrion target = server();
+    try (Jedis client = new Jedis("127.0.0.1", source.port(), 60_000)) {
+      client.select(16);
+      client.set("lasting", "v");
+      client.persist("lasting");
+      Running running = follow(deployment(source.port()), target);
+      client.set("brief", "v");
+      run(
+          source.port(),
+          "STORE.CREATE gone",
+          "STORE.CREATE late MAXMEMORY 5mb",
+          "STORE.ALTER late TTL 70",
+          "STORE.ALTER default TTL 60");
+      client.select(17);
+      client.set("k", "v");
+      client.select(18);
+      client.set("k", "v");
+      run(source.port(), "STORE.DROP gone");
+      running.finish();
+    }
+    assertThat(call(target, "STORE.LIST")).isEqualTo("[default, 0, early, 16, late, 18]");
+    assertThat(call(target, "STORE.INFO early")).contains("ttl, 100,", "keys, 2, expires, 1");
+    assertThat(call(target, "STORE.INFO late")).contains("5242880", "ttl, 70,", "keys, 1,");
+    assertThat(call(target, "STORE.INFO default")).contains("ttl, 60,");
+  }
 }

@@ -107,6 +107,8 @@ class CheckConfigTest {
           hide-user-data-from-log yes           | cannot honour
           rename-command nothing x              | No such command
           user app on +nothing                  | Error in user declaration
+          store a policy best                   | must be one of
+          store a number 3;store b number 3     | database 3 is the store
           aclfile missing.acl                   | ACL errors
           logfile missing/log                   | open the log file
           audit-logfile missing/log             | open the audit log

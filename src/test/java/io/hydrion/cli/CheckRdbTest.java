@@ -100,6 +100,15 @@ class CheckRdbTest {
   }
 
   @Test
+  void store_isShown_andOneThatNoServerCouldLoadIsAnError() throws IOException {
+    String field = "\u00fa\rhydrion-store\u0011s number 16 ttl ";
+    assertThat(check(write(field + "5" + KEYS).toString())).as(printed()).isZero();
+    assertThat(printed()).contains("hydrion-store = 's number 16 ttl 5'");
+    assertThat(check(write(field + "x" + KEYS).toString())).isEqualTo(1);
+    assertThat(printed()).contains("a store is invalid: TTL must be");
+  }
+
+  @Test
   void truncatedFile_saysWhere() throws IOException {
     Path file = write(KEYS);
     byte[] all = Files.readAllBytes(file);

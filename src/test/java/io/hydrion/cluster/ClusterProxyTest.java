@@ -261,6 +261,18 @@ class ClusterProxyTest extends TwoNodes {
   }
 
   @Test
+  void forwardedScript_isConfinedToItsUsersDatabases() throws IOException {
+    call(first, "ACL SETUSER tenant on nopass ~* +@all db=default");
+    try (TestSocket tenant = new TestSocket(TestServers.proxyPort(first))) {
+      tenant.call("AUTH", "tenant", "x");
+      String script = "redis.call('SET', 'a', 1) redis.call('FLUSHALL')";
+      assertThat(String.valueOf(tenant.call("EVAL", script, "1", "a")))
+          .contains("No permissions to access database");
+      assertThat(call(second, "GET a")).isEqualTo("1");
+    }
+  }
+
+  @Test
   void largeRepliesForOneClient_doNotBreakTheLinkThatOthersShare() throws IOException {
     call(second, "SETRANGE a 2000000 x");
     try (Jedis owner = connect(second);

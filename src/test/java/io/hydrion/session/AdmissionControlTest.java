@@ -34,7 +34,7 @@ class AdmissionControlTest {
           new PendingLogins(Clock.system()));
 
   private Users users() {
-    Users users = new Users(settings, NO_COMMANDS, Clock.system());
+    Users users = new Users(settings, NO_COMMANDS, Clock.system(), name -> -1);
     users.start();
     return users;
   }

@@ -212,7 +212,7 @@ public final class AclCommands {
     if (!command.accepts(inner.argc())) {
       throw new CommandError(Errors.wrongArity(command.fullName()));
     }
-    Denial denial = user.check(command, inner);
+    Denial denial = user.check(command, inner, request.db().index());
     if (denial == null) {
       out.ok();
     } else {
@@ -247,28 +247,33 @@ public final class AclCommands {
       return;
     }
     AclRules rules = user.rules();
-    out.map(6);
+    boolean hasDatabases = rules.limitDatabases(); // Redis has no such field
+    out.map(hasDatabases ? 7 : 6);
     out.bulk("flags");
     out.set(rules.flags().size());
     rules.flags().forEach(out::bulk);
     out.bulk("passwords");
     texts(rules.passwords(), out);
-    describe(rules.describeRoot(), out);
+    describe(rules.describeRoot(), hasDatabases, out);
     out.bulk("selectors");
     out.array(rules.describeSelectors().size());
     for (AclRules.Description selector : rules.describeSelectors()) {
-      out.map(3);
-      describe(selector, out);
+      out.map(hasDatabases ? 4 : 3);
+      describe(selector, hasDatabases, out);
     }
   }
 
-  private static void describe(AclRules.Description rules, RespWriter out) {
+  private static void describe(AclRules.Description rules, boolean hasDatabases, RespWriter out) {
     out.bulk("commands");
     out.bulk(rules.commands());
     out.bulk("keys");
     out.bulk(rules.keys());
     out.bulk("channels");
     out.bulk(rules.channels());
+    if (hasDatabases) {
+      out.bulk("databases");
+      out.bulk(rules.databases());
+    }
   }
 
   private void log(Request request, RespWriter out) {

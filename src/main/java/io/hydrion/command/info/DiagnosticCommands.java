@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
 import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.metrics.LatencyHistogram;
@@ -149,7 +150,9 @@ public final class DiagnosticCommands {
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns memory use by purpose.")
-        .run((request, out) -> MemoryReport.stats(sources, out));
+        .run(
+            (request, out) ->
+                MemoryReport.stats(sources, Authorization.visibleDatabases(request), out));
     container
         .sub("USAGE", -3, "4.0.0", READONLY, "key [SAMPLES count]")
         .keys(2, 2, 1, "RO")

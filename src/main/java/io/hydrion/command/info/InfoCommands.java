@@ -3,6 +3,7 @@ package io.hydrion.command.info;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.metrics.MetricSink;
@@ -48,7 +49,7 @@ public final class InfoCommands {
       }
     }
     InfoText info = new InfoText();
-    new InfoSections(sources, info).report(wanted);
+    new InfoSections(sources, Authorization.visibleDatabases(request), info).report(wanted);
     out.verbatim("txt", Bytes.of(info.text.toString()));
   }
 

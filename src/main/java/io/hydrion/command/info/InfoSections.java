@@ -66,6 +66,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the state of the server for INFO and for Prometheus. */
@@ -105,8 +106,13 @@ public final class InfoSections {
   private final ServerContext context;
   private final Settings settings;
   private final StatsSnapshot totals;
+  private final IntPredicate isVisible;
 
-  InfoSections(InfoSources sources, MetricSink out) {
+  /**
+   * @param isVisible which databases to show
+   */
+  InfoSections(InfoSources sources, IntPredicate isVisible, MetricSink out) {
+    this.isVisible = isVisible;
     this.sources = sources;
     context = sources.context();
     this.out = out;
@@ -122,8 +128,8 @@ public final class InfoSections {
   }
 
   /** Reports everything that INFO everything shows. */
-  public static void reportAll(InfoSources sources, MetricSink out) {
-    InfoSections sections = new InfoSections(sources, out);
+  public static void reportAll(InfoSources sources, IntPredicate isVisible, MetricSink out) {
+    InfoSections sections = new InfoSections(sources, isVisible, out);
     sections.report(ALL);
     sections.clusterHealth();
   }
@@ -548,6 +554,7 @@ public final class InfoSections {
     out.field("acl_access_denied_cmd", refused.count(Denial.Reason.COMMAND));
     out.field("acl_access_denied_key", refused.count(Denial.Reason.KEY));
     out.field("acl_access_denied_channel", refused.count(Denial.Reason.CHANNEL));
+    out.field("acl_access_denied_db", refused.count(Denial.Reason.DATABASE));
     limitsAndAudit();
   }
 
@@ -663,7 +670,7 @@ public final class InfoSections {
     Keyspace keyspace = context.keyspace();
     for (int db = 0; db < keyspace.databases(); db++) {
       long keys = keyspace.size(db);
-      if (keys > 0) {
+      if (keys > 0 && isVisible.test(db)) {
         long expires = keyspace.expiring(db);
         long ttl = expires == 0 ? 0 : averageTtl(keyspace, db);
         String ofKeys = "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + ttl;
@@ -678,6 +685,9 @@ public final class InfoSections {
   /** How many values there are of each size, by type. */
   private void keySizes() {
     for (int db = 0; db < context.keyspace().databases(); db++) {
+      if (!isVisible.test(db)) {
+        continue;
+      }
       String prefix = "db" + db + "_distrib_";
       keySizes(prefix + "strings_sizes", db, ValueType.STRING);
       keySizes(prefix + "lists_items", db, ValueType.LIST);

@@ -13,6 +13,7 @@ import java.lang.management.MemoryUsage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.IntPredicate;
 
 /** The replies of MEMORY STATS, DOCTOR and MALLOC-STATS. */
 public final class MemoryReport {
@@ -28,13 +29,13 @@ public final class MemoryReport {
 
   private MemoryReport() {}
 
-  static void stats(InfoSources sources, RespWriter out) {
+  static void stats(InfoSources sources, IntPredicate isVisible, RespWriter out) {
     MemoryStats memory = MemoryStats.of(sources);
     Keyspace keyspace = sources.context().keyspace();
     MemoryBudget budget = sources.context().budget();
     List<Integer> databases = new ArrayList<>();
     for (int db = 0; db < keyspace.databases(); db++) {
-      if (keyspace.size(db) > 0) {
+      if (keyspace.size(db) > 0 && isVisible.test(db)) {
         databases.add(db);
       }
     }

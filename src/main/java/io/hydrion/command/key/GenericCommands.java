@@ -149,11 +149,12 @@ public final class GenericCommands {
   private static void requireTarget(Request request, int from, int to) {
     requireCompatible(request, from, to);
     NamedStore target = request.keyspace().stores().of(to);
-    if (from != to
-        && target != null
-        && !request.isReplaying()
-        && target.refusal() instanceof String error) {
+    if (from == to || target == null || request.isReplaying()) {
+      return;
+    } else if (target.refusal() instanceof String error) {
       throw new CommandError(error);
+    } else if (target.isOverrun()) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
     }
   }
 

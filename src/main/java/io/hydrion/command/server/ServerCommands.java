@@ -13,6 +13,9 @@ import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
 import java.util.List;
@@ -150,9 +153,26 @@ public final class ServerCommands {
       out.error(Errors.DB_INDEX);
     } else {
       GenericCommands.requireCompatible(request, (int) request.longAt(1), (int) request.longAt(2));
+      requireRoom(request, (int) request.longAt(1), (int) request.longAt(2));
+      requireRoom(request, (int) request.longAt(2), (int) request.longAt(1));
       request.db().swap((int) request.longAt(1), (int) request.longAt(2));
       out.ok();
     }
+  }
+
+  /** Checks that all keys of a database fit into the limit of another. */
+  private static void requireRoom(Request request, int from, int to) {
+    NamedStore store = request.keyspace().stores().of(to);
+    if (store != null
+        && from != to
+        && !request.isReplaying()
+        && !store.canHold(request.keyspace().sum(from, ServerCommands::bytes))) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    }
+  }
+
+  private static long bytes(Partition of) {
+    return of.memory() + (of.cold() instanceof ColdKeys cold ? cold.diskBytes() : 0);
   }
 
   private static boolean isInt(Request request, int i) {

@@ -9,6 +9,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
@@ -23,6 +24,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -126,7 +128,11 @@ public final class StoreCommands {
   }
 
   private static void list(Request request, RespWriter out) {
-    List<NamedStore> all = request.keyspace().stores().withDefault();
+    IntPredicate isVisible = Authorization.visibleDatabases(request);
+    List<NamedStore> all =
+        request.keyspace().stores().withDefault().stream()
+            .filter(store -> isVisible.test(store.database()))
+            .toList();
     out.map(all.size());
     for (NamedStore store : all) {
       out.bulk(store.definition().name());

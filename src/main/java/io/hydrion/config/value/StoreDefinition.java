@@ -15,6 +15,9 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
 
   public static final int ANY_NUMBER = -1;
 
+  /** The most characters of a name. */
+  public static final int NAME_MAX = 64;
+
   /** Database 0 until it is altered. */
   public static final StoreDefinition DEFAULT =
       new StoreDefinition(DEFAULT_NAME, 0, StoreOptions.PLAIN);
@@ -37,7 +40,7 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
 
   /** Whether a store can have this name. */
   public static boolean isName(String text) {
-    return text.matches("[A-Za-z][\\w.-]{0,63}");
+    return text.length() <= NAME_MAX && text.matches("[A-Za-z][\\w.-]*");
   }
 
   /**

@@ -82,8 +82,8 @@ enum EventPermission {
     Arguments call =
         new WordArguments(
             subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
-    Denial denial = user.check(command, call);
-    if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, false)) {
+    Denial denial = user.check(command, call, 0);
+    if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, 0, false)) {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {

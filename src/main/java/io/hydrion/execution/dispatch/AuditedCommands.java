@@ -106,6 +106,8 @@ public final class AuditedCommands {
       }
     } else if (outcome == Outcome.SUCCESS && command.equals("acl|setuser")) {
       names.add(request.text(2, NAME_MAX));
+    } else if (outcome != Outcome.FAILURE && command.startsWith("store.")) {
+      names.add(request.text(1, NAME_MAX));
     }
     return names.length() == 0 ? null : names.toString();
   }

@@ -23,6 +23,7 @@ import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.Locale;
+import java.util.Map;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -123,7 +124,7 @@ final class CommandPreconditions {
       return null;
     }
     if (!makeRoom(session, worker, request)) {
-      return reject(session, worker, command, eviction.refusal(session.database()));
+      return reject(session, worker, command, eviction.refusal(session.nextDatabase()));
     }
     error = writeError(request);
     if (error != null) {
@@ -184,9 +185,25 @@ final class CommandPreconditions {
     long bytes =
         request.byteCount()
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
-    return (eviction.makeRoom(worker, session.database(), bytes)
+    return (makeRoomInStores(session, worker, request, bytes)
             || !request.hasFlag(CommandFlags.DENYOOM))
         && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
+  }
+
+  /** EXEC is refused as a whole if any store that its commands write to is full. */
+  private boolean makeRoomInStores(Session session, Worker worker, Request request, long bytes) {
+    Transaction transaction = session.transaction();
+    if (transaction == null || !request.command().has(CommandFlags.LOCKS_QUEUED)) {
+      return eviction.makeRoom(worker, session.nextDatabase(), bytes);
+    }
+    long rest = bytes;
+    for (Map.Entry<Integer, Long> writes : transaction.bytesElsewhere().entrySet()) {
+      rest -= writes.getValue();
+      if (!eviction.makeRoom(worker, writes.getKey(), writes.getValue())) {
+        return false;
+      }
+    }
+    return eviction.makeRoom(worker, session.database(), Math.max(0, rest));
   }
 
   /**

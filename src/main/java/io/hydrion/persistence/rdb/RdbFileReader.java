@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -224,6 +225,7 @@ public final class RdbFileReader {
         in.release();
         contentType = ContentTypes.read(name, text);
         if (contentType.length == 0) {
+          checkStore();
           sink.auxField(name, text);
         }
       }
@@ -352,5 +354,18 @@ public final class RdbFileReader {
               + "): RDB CRC error");
     }
     isChecked = true;
+  }
+
+  /** Checks the auxiliary field that has been read, if it defines a store. */
+  private void checkStore() {
+    if (name.text().equals(RdbFileWriter.STORE_FIELD)) {
+      try {
+        if (StoreDefinition.of(text.text()).number() < 0) {
+          throw new IllegalArgumentException("it has no number");
+        }
+      } catch (IllegalArgumentException e) {
+        throw new RdbFormatException("a store is invalid: " + e.getMessage());
+      }
+    }
   }
 }

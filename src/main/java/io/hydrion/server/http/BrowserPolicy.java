@@ -64,7 +64,7 @@ final class BrowserPolicy {
     if (isAllowed) {
       String headers = request.getHeader("access-control-request-headers");
       response
-          .putHeader("access-control-allow-methods", "GET, HEAD, POST, PUT, DELETE")
+          .putHeader("access-control-allow-methods", "GET, HEAD, POST, PUT, PATCH, DELETE")
           .putHeader("access-control-allow-headers", headers == null ? "authorization" : headers)
           .putHeader("access-control-max-age", "600");
     }

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class OpenApiTest {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Set<String> METHODS = Set.of("get", "put", "post", "delete");
+  private static final Set<String> METHODS = Set.of("get", "put", "post", "patch", "delete");
 
   private final HttpServerFixture http = new HttpServerFixture();
   private JsonNode page = JSON.nullNode();
@@ -36,6 +36,7 @@ class OpenApiTest {
       page = JSON.readTree(http.send(http.request("/openapi.json")).body());
       assertThat(page.at("/info/version").asText()).isEqualTo(Version.text());
       http.server.client().call("EVENT.APPEND", "account-1", "x"); // the examples read it
+      http.server.client().call("STORE.CREATE", "pages", "MAXMEMORY", "64mb", "ENGINE", "disk");
       List<String> called = new ArrayList<>();
       for (var path : page.get("paths").properties()) {
         for (var operation : path.getValue().properties()) {

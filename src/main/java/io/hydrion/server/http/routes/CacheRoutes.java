@@ -1,8 +1,6 @@
 package io.hydrion.server.http.routes;
 
-import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
-import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
@@ -151,18 +149,18 @@ public final class CacheRoutes implements Routes {
     return number * unit;
   }
 
-  /** Runs a command, and passes on its reply unless that is an error. */
+  /** Runs a command in the store that the request names, and passes on its reply. */
   private static void run(
       Exchange exchange, OutputBuffer command, Consumer<@Nullable Object> then) {
-    exchange.run(
-        command,
-        bytes -> {
-          command.release();
-          Object reply = new RespReader(bytes, bytes.length).next();
-          if (reply instanceof RespReader.ReplyError error) {
-            throw new HttpException(HttpErrors.status(error.message()), error.message());
-          }
-          then.accept(reply);
-        });
+    String store = exchange.request().getParam("store");
+    if (store == null) {
+      StoreRoutes.run(exchange, command, then);
+      return;
+    }
+    // Not in one pipeline: if SELECT fails, the command would run in database 0.
+    StoreRoutes.run(
+        exchange,
+        new OutputBuffer(64).command("SELECT", store),
+        selected -> StoreRoutes.run(exchange, command, then));
   }
 }

@@ -3,9 +3,11 @@ package io.hydrion.server.http.routes;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY;
 
+import io.hydrion.acl.User;
 import io.hydrion.config.Settings;
 import io.hydrion.metrics.Metric;
 import io.hydrion.metrics.MetricSink;
+import io.hydrion.metrics.StoreReport;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -19,7 +21,7 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /metrics}: the server's statistics for Prometheus. */
@@ -27,9 +29,9 @@ public final class MetricsRoutes implements Routes {
   private static final String TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
   private final HttpGateway gateway;
-  private final Consumer<MetricSink> source;
+  private final BiConsumer<User, MetricSink> source;
 
-  public MetricsRoutes(HttpGateway gateway, Consumer<MetricSink> source) {
+  public MetricsRoutes(HttpGateway gateway, BiConsumer<User, MetricSink> source) {
     this.source = source;
     this.gateway = gateway;
   }
@@ -47,10 +49,10 @@ public final class MetricsRoutes implements Routes {
             .command("SLOWLOG", "LEN")
             .command("SLOWLOG", "GET", "1")
             .command("LATENCY", "LATEST"),
-        replies -> exchange.respond(200, TYPE, Buffer.buffer(text(replies))));
+        replies -> exchange.respond(200, TYPE, Buffer.buffer(text(exchange.user(), replies))));
   }
 
-  private String text(byte[] replies) {
+  private String text(User user, byte[] replies) {
     RespReader reader = new RespReader(replies, replies.length);
     Object reply = reader.next();
     if (!(reply instanceof byte[])) {
@@ -60,7 +62,8 @@ public final class MetricsRoutes implements Routes {
     PrometheusText out = new PrometheusText();
     out.sample(Metric.UP, "1");
     out.sample(Metric.START_TIME_SECONDS, Long.toString(gateway.backend().startMillis() / 1000));
-    source.accept(out);
+    source.accept(user, out);
+    StoreReport.sample(gateway.backend().context().keyspace().stores(), user::maySee, out);
     if (reader.next() instanceof Long length) {
       out.sample(Metric.SLOWLOG_LENGTH, length.toString());
     }

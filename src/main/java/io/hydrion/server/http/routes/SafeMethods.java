@@ -28,6 +28,8 @@ final class SafeMethods {
           "lastsave",
           "command",
           "pubsub",
+          "store.list",
+          "store.info",
           "subscribe",
           "psubscribe",
           "ssubscribe");
