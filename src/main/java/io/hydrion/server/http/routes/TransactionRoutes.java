@@ -1,5 +1,11 @@
 package io.hydrion.server.http.routes;
 
+import static java.util.Objects.requireNonNull;
+import org.jspecify.annotations.Nullable;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.util.ByteKey;
+import java.util.HashMap;
+import java.util.Map;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -20,25 +26,26 @@ import java.util.Locale;
  * read and written; a missing one is an empty string.
  */
 public final class TransactionRoutes implements Routes {
-  /** Reads before it writes, so that nothing is changed when a read fails. */
+  /**
+   * Reads before it writes, so that nothing is changed when a read fails. It returns only the old
+   * values that are asked for: copies of the new ones would take more memory than storing them.
+   */
   private static final String SCRIPT =
       """
-      local written, results = {}, {}
+      local written, old = {}, {}
       for i, key in ipairs(KEYS) do
-        if ARGV[i] ~= '' then
-          written[key] = string.sub(ARGV[i], 2)
-        end
-        results[i] = written[key] or redis.pcall('GET', key) or ''
-        if type(results[i]) == 'table' then return results[i] end
+        written[key] = written[key] or ARGV[2 * i - 1] == 'SET'
+        old[i] = not written[key] and redis.pcall('GET', key) or ''
+        if type(old[i]) == 'table' then return old[i] end
       end
       for i, key in ipairs(KEYS) do
-        if ARGV[i] ~= '' then redis.call('SET', key, results[i]) end
+        if ARGV[2 * i - 1] == 'SET' then redis.call('SET', key, ARGV[2 * i]) end
       end
-      return results
+      return old
       """;
 
-  /** A command; its operand is empty for GET, and for SET an equals sign and the value. */
-  private record Operation(byte[] key, byte[] operand) {}
+  /** A command; its value is null for GET. */
+  private record Operation(byte[] key, byte @Nullable [] value) {}
 
   private final HttpGateway gateway;
 
@@ -60,7 +67,7 @@ public final class TransactionRoutes implements Routes {
           if (operations.isEmpty()) {
             exchange.respondJson(200, new OutputBuffer(16).add("{\"results\":[]}"));
           } else {
-            exchange.run(script(operations), replies -> respond(exchange, replies));
+            exchange.run(script(operations), replies -> respond(exchange, operations, replies));
           }
         });
   }
@@ -80,8 +87,8 @@ public final class TransactionRoutes implements Routes {
   private static Operation parse(JsonNode command) {
     byte[] key = Bytes.utf8(text(command, "key"));
     return switch (command.path("cmd_type").asText().toUpperCase(Locale.ROOT)) {
-      case "GET" -> new Operation(key, Bytes.EMPTY);
-      case "SET" -> new Operation(key, Bytes.utf8("=" + text(command, "value")));
+      case "GET" -> new Operation(key, null);
+      case "SET" -> new Operation(key, Bytes.utf8(text(command, "value")));
       default -> throw new HttpException(400, "unknown command");
     };
   }
@@ -100,12 +107,15 @@ public final class TransactionRoutes implements Routes {
     command.bulk(Bytes.of("EVAL")).bulk(Bytes.of(SCRIPT));
     command.bulk(Bytes.of(Integer.toString(operations.size())));
     operations.forEach(each -> command.bulk(each.key));
-    operations.forEach(each -> command.bulk(each.operand));
-    command.endArray(start, 3 + 2 * operations.size());
+    for (Operation each : operations) {
+      command.bulk(Bytes.of(each.value == null ? "GET" : "SET"));
+      command.bulk(each.value == null ? Bytes.EMPTY : each.value);
+    }
+    command.endArray(start, 3 + 3 * operations.size());
     return command;
   }
 
-  private static void respond(Exchange exchange, byte[] replies) {
+  private static void respond(Exchange exchange, List<Operation> operations, byte[] replies) {
     OutputBuffer out = new OutputBuffer(replies.length + 64);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
     if (writer.isError()) {
@@ -113,9 +123,18 @@ public final class TransactionRoutes implements Routes {
       int status = error.startsWith("ERR ACL failure") ? 403 : HttpErrors.status(error);
       exchange.respondJson(status, HttpErrors.body(error));
     } else {
+      List<?> old = (List<?>) requireNonNull(new RespReader(replies, replies.length).next());
+      Map<ByteKey, byte[]> written = new HashMap<>();
       out.add("{\"results\":");
-      writer.writeValue();
-      exchange.respondJson(200, out.add('}'));
+      for (int i = 0; i < operations.size(); i++) {
+        Operation each = operations.get(i);
+        if (each.value != null) {
+          written.put(new ByteKey(each.key), each.value);
+        }
+        byte[] result = written.getOrDefault(new ByteKey(each.key), (byte[]) old.get(i));
+        out.add(i == 0 ? '[' : ',').string(result, 0, result.length);
+      }
+      exchange.respondJson(200, out.add("]}"));
     }
   }
 }
