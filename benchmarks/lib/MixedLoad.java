@@ -18,19 +18,22 @@ import java.util.SplittableRandom;
  * connections go), seconds of warm-up, seconds, seed. With a rate, a latency counts from the moment
  * its request was due, so that a pause of the server counts for every request it delays.
  *
+ * <p>Properties: {@code value.bytes} (64), and {@code skew}, Zipf's exponent below 1 (0: uniform).
+ *
  * <p>Prints a line for GET and one for SET: name, requests per second, p50, p99, p99.9, longest
  * (µs). Runs from source: {@code java MixedLoad.java …}, Java 17 or newer.
  */
 final class MixedLoad {
-  private static final int VALUE_BYTES = 64;
+  private static final int VALUE_BYTES = Integer.getInteger("value.bytes", 64);
+  private static final double SKEW = Double.parseDouble(System.getProperty("skew", "0"));
   private static final byte[] VALUE = "x".repeat(VALUE_BYTES).getBytes();
-  private static final int HIT_BYTES = "$64\r\n".length() + VALUE_BYTES + 2;
+  private static final int HIT_BYTES = ("$" + VALUE_BYTES + "\r\n").length() + VALUE_BYTES + 2;
   private static final int SHORT_BYTES = "+OK\r\n".length(); // and "$-1\r\n"
   private static final int LATENCY_US_MAX = 2_000_000;
 
   private static final class Connection {
     final SocketChannel channel;
-    final ByteBuffer in = ByteBuffer.allocateDirect(4096);
+    final ByteBuffer in = ByteBuffer.allocateDirect(4096 + VALUE_BYTES);
     long dueNs;
     boolean read;
 
@@ -73,7 +76,7 @@ final class MixedLoad {
     }
   }
 
-  private final ByteBuffer out = ByteBuffer.allocateDirect(512);
+  private final ByteBuffer out = ByteBuffer.allocateDirect(512 + VALUE_BYTES);
   private final byte[] key = "key:000000000000".getBytes();
   private final SplittableRandom random;
   private final int keys;
@@ -161,7 +164,7 @@ final class MixedLoad {
   private void send(Connection c, long dueNs) throws IOException {
     c.dueNs = dueNs;
     c.read = random.nextInt(100) < readPercent;
-    long number = random.nextInt(keys);
+    long number = SKEW == 0 ? random.nextInt(keys) : zipf();
     for (int at = key.length - 1; at >= 4; at--) {
       key[at] = (byte) ('0' + number % 10);
       number /= 10;
@@ -175,6 +178,14 @@ final class MixedLoad {
     while (out.hasRemaining()) {
       c.channel.write(out);
     }
+  }
+
+  /** A key by Zipf's law, from the inverse of its continuous form. Hot keys are no neighbours. */
+  private long zipf() {
+    double low = Math.pow(0.5, 1 - SKEW);
+    double high = Math.pow(keys + 0.5, 1 - SKEW);
+    long rank = Math.round(Math.pow(low + random.nextDouble() * (high - low), 1 / (1 - SKEW)));
+    return rank * 2_654_435_761L % keys;
   }
 
   private static final byte[] GET = "*2\r\n$3\r\nGET\r\n$16\r\n".getBytes();

@@ -77,14 +77,16 @@ class Server:
     :param args: what else its command line has; without it nothing is kept on disk
     :param directory: where it keeps its files, to be found there by the next; None: nowhere
     :param tls: whether load comes to a TLS port
+    :param is_redis: whether it knows Redis's directives for persistence
     """
 
-    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False):
+    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False, is_redis=True):
         self.name, self.label = name, name
         self.is_kept = directory is not None
         self.dir = directory or tempfile.mkdtemp(prefix=f"bench-{name}-")
         self.port = free_port()
-        line = [*command, "--port", str(self.port), "--save", "", "--dir", self.dir, "--appendonly", "no", *args]
+        no_files = ["--save", "", "--appendonly", "no"] if is_redis else []
+        line = [*command, "--port", str(self.port), "--dir", self.dir, *no_files, *args]
         self.load_args = ["-p", str(self.port)]
         if tls:
             line += self._open_tls()

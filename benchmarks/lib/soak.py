@@ -2,7 +2,7 @@
 
 Each phase has other value sizes, types, TTLs, hot slots and another database; collections grow and shrink; clients
 come and go. Every value that is read is verified. At the end the replica, and a restart from the log, must have the
-primary's data. It fails for a refused write, a wrong value, or memory, threads or descriptors that leak."""
+primary's data. Databases 2 and 3 are stores with the engines hybrid and disk. It fails for a refused write, a wrong value, or memory, threads or descriptors that leak."""
 import argparse
 import os
 import pathlib
@@ -55,7 +55,7 @@ class Phase:
         self.dice = dice
         self.type = "string" if number % 2 == 0 else list(COLLECTIONS)[number // 2 % len(COLLECTIONS)]
         self.sizes = SIZES[(number // 2 + 4) % len(SIZES)] if self.type == "string" else dice.choice(SIZES[:4])
-        self.database = dice.randrange(4)
+        self.database = (number + number // 4) % 4
         self.ttl = dice.choice([None, None, SHORT_TTL_S, 1_000_000])
         self.tag = dice.choice(["", "", "{hot%d}" % dice.randrange(8)])
         self.elements = min(50_000, 4 * maxmemory // sum(self.sizes))
@@ -201,6 +201,9 @@ def main():
     say(f"seed {a.seed}")
     command, debug = commands()["hydrion"], ["--enable-debug-command", "yes", "--http-port", "0"]
     cache, log = ["--maxmemory", f"{a.maxmemory}mb", "--maxmemory-policy", "allkeys-lru"], ["--appendonly", "yes"]
+    limits = ["maxmemory", f"{a.maxmemory // 4}mb", "maxdisk", f"{a.maxmemory}mb"]
+    cache += ["--tier-memory", "8mb", "--store", "warm", "number", "2", "engine", "hybrid", "compression", "lz4", *limits,
+              "--store", "cold", "number", "3", "engine", "disk", *limits]
     with tempfile.TemporaryDirectory(prefix="bench-soak-") as directory:
         with Server("primary", command, args=debug + cache + log, directory=directory) as primary, \
                 Server("replica", command, args=[*debug, *cache, "--replicaof", "127.0.0.1", str(primary.port)]) as replica:

@@ -363,7 +363,10 @@ public final class Database implements AggregateValue.Owner {
     int access = isNew ? added(entry) : entry.access();
     long at = expireAt;
     NamedStore store = stores.of(index);
-    if (store != null && isNew && expireAt == Partition.NEVER) { // saves a copy of the record
+    if (store != null && type == ValueType.STRING && !store.canHold(length) && !request.isReplaying()) { // as by SETRANGE
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    } else if (store != null && isNew && expireAt == Partition.NEVER) { // saves a copy of the record
       at = worker.storeRules().defaultExpiry(request, store);
       written(entry);
     }

@@ -145,7 +145,9 @@ public final class Eviction {
       chosen = most > 0 ? shared : null;
     }
     for (NamedStore store : stores.all()) {
-      if (!store.isLimited() && evictableBytes(store) > most) {
+      if (!store.isTiered() && store.isFull() && evictableBytes(store) > 0) {
+        return store.ownPolicy(); // what it has beyond its own limit must not cost others their keys
+      } else if (!store.isLimited() && evictableBytes(store) > most) {
         most = evictableBytes(store);
         chosen = store.ownPolicy();
       }

@@ -1,0 +1,164 @@
+"""benchmarks/tiering: stores with ten times as much data as memory, beside Kvrocks; and what COMPRESSION saves.
+
+KVROCKS_CMD starts Kvrocks (default: kvrocks). It gets as much memory for its block cache and memtables as Hydrion
+has for the store and its tier together. Neither server keeps a log."""
+import argparse
+import json
+import os
+import pathlib
+import random
+import shlex
+import shutil
+import subprocess
+import time
+
+from common import Server, alternate, commands, cores, encode, fail, load, median, pipe, rate_text, report, say, spread, table
+
+MIB = 1 << 20
+VALUE_BYTES = 1000
+TIER_MIB = 48
+HOT_KEYS = 1000
+WORKLOADS = {"Zipf 0.99, 90 % reads": (90, 0.99, 2), "uniform reads": (100, 0, 1)}  # percent of reads, skew, aim
+
+
+class Traffic:
+    """A running load generator."""
+
+    def __init__(self, server, keys, reads, skew, seconds, rate=0, connections=50):
+        home = os.environ.get("JAVA_HOME")
+        line = [f"{home}/bin/java" if home else "java", "-XX:+UseSerialGC", "-Xmx128m", f"-Dvalue.bytes={VALUE_BYTES}",
+                f"-Dskew={skew}", pathlib.Path(__file__).with_name("MixedLoad.java"), server.port, connections, keys,
+                reads, rate, 1, seconds, random.getrandbits(32)]
+        self.process = subprocess.Popen(list(map(str, line)), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                        preexec_fn=lambda: os.sched_setaffinity(0, {cores()[1]}))
+
+    def finish(self):
+        """Operations a second, and the p99 of reads in ms."""
+        out, errors = self.process.communicate()
+        if self.process.returncode:
+            fail(f"the load failed:\n{errors[-2000:]}")
+        gets, sets = ([float(x) for x in line.split()[1:]] for line in out.splitlines())
+        return gets[0] + sets[0], gets[2] / 1000
+
+
+def hydrion(engine, limit):
+    store = ["default", "maxmemory", f"{limit}mb", "engine", engine]
+    server = Server(engine, commands()["hydrion"], cores()[0], ["--http-port", "0", "--store", *store])
+    server.label += f" {engine}"
+    return server
+
+
+def kvrocks(limit):
+    command = shlex.split(os.environ.get("KVROCKS_CMD", "kvrocks"))
+    if not shutil.which(command[0]):
+        fail(f"cannot run {command[0]}; conda-forge has Kvrocks")
+    memtable = TIER_MIB // 3
+    settings = {"workers": 1, "rocksdb.block_cache_size": limit + memtable, "rocksdb.write_buffer_size": memtable,
+                "rocksdb.max_write_buffer_number": 2, "rocksdb.compression": "no", "rocksdb.write_options.disable_wal": "yes"}
+    server = Server("kvrocks", command, cores()[0], [x for k, v in settings.items() for x in (f"--{k}", str(v))], is_redis=False)
+    server.label = f"Kvrocks {server.server_info['kvrocks_version']}"
+    return server
+
+
+def store_info(server, name="default"):
+    reply = server.call("STORE.INFO", name)
+    return {field.decode(): value for field, value in zip(reply[::2], reply[1::2])}
+
+
+def throughput(servers, keys, a):
+    rows = []
+    for name, (reads, skew, aim) in WORKLOADS.items():
+        rates = {server: [] for server in servers}
+        for number in range(-1, a.rounds):  # the first warms up
+            for server in alternate(servers, number):
+                rate, _ = Traffic(server, keys, reads, skew, a.seconds).finish()
+                rates[server] += [rate] if number >= 0 else []
+        ratios = [[x / y for x, y in zip(rates[server], rates[servers[0]])] for server in servers[1:]]
+        rows.append([name, *(rate_text(median(rates[server])) for server in servers), *map(spread, ratios), f"≥ {aim}"])
+        say(" ".join(rows[-1]))
+    return table(["throughput", *(s.name for s in servers), *(f"{s.name} / kvrocks" for s in servers[1:]), "aim"], rows)
+
+
+def hot_keys(servers, keys, a):
+    """The first server keeps all in memory."""
+    costs = {server: [] for server in servers}
+    for number in range(-1, a.rounds):
+        for server in alternate(servers, number):
+            before, commands_before = server.cpu_ns(), int(server.info("stats")["total_commands_processed"])
+            Traffic(server, HOT_KEYS, 100, 0, a.seconds / 2).finish()
+            done = int(server.info("stats")["total_commands_processed"]) - commands_before
+            costs[server] += [(server.cpu_ns() - before) / done] if number >= 0 else []
+    rows = []
+    for server in servers[1:]:
+        cold = Traffic(server, keys, 100, 0, a.seconds + 1, connections=4)
+        _, p99 = Traffic(server, HOT_KEYS, 100, 0, a.seconds, connections=4).finish()
+        rows.append([server.name, spread([x / y for x, y in zip(costs[server], costs[servers[0]])]), f"{p99:.2f}",
+                     rate_text(cold.finish()[0])])
+    return table(["hot keys", "CPU of a GET / the memory engine's (aim ≤ 1.1)", "p99 beside cold reads, ms (aim ≤ 2)",
+                  "those cold reads"], rows)
+
+
+def footprint(servers, limit):
+    rows = []
+    for server in servers:
+        info = {} if server.name == "kvrocks" else store_info(server)
+        files = sum(file.stat().st_size for file in pathlib.Path(server.dir).rglob("*") if file.is_file())
+        per_key = f"{info['filter_bytes'] / info['filter_keys']:.1f}" if info.get("filter_keys") else ""
+        rows.append([server.name, f"{server.memory_mib():.0f}", f"{files / MIB:.0f}", per_key])
+    return table(["", f"RSS, MiB (aim ≤ {1.1 * limit + 250:.0f})", "files, MiB", "bytes for a cold key (aim ≤ 4)"], rows)
+
+
+def compression():
+    """Documents of about 2 KB of JSON and 6 KB of HTML, with random numbers and words."""
+    dice = random.Random(1)
+    words = ["".join(dice.choices("etaoinshrdlucmfw", k=dice.randint(2, 9))) for _ in range(3000)]
+    text = lambda n: " ".join(dice.choices(words, [1 / rank for rank in range(1, 3001)], k=n))
+    item = lambda: {"id": dice.getrandbits(32), "title": text(5), "price": dice.randint(100, 9999) / 100, "tags": text(3).split()}
+    row = lambda i: (f'<li class="product-card"><a class="product-link" href="/products/{i["id"]}">{i["title"]}</a>'
+                     f'<span class="price">{i["price"]}</span><p class="description">{text(20)}</p></li>\n')
+    documents = {"JSON": [json.dumps([item() for _ in range(18)]) for _ in range(100)],
+                 "HTML": ["".join(row(item()) for _ in range(20)) for _ in range(100)]}
+    rows, count = [], 20_000
+    with Server("compression", commands()["hydrion"], cores()[0], ["--http-port", "0"]) as server:
+        def cpu_us(command):
+            before = server.cpu_ns()
+            pipe(server, (encode(*command(i)) for i in range(count)))
+            return (server.cpu_ns() - before) / count / 1000
+
+        for kind, values in documents.items():
+            for codec in ("none", "lz4", "zstd", "brotli"):
+                server.call("STORE.ALTER", "default", "COMPRESSION", codec)
+                costs = [min(cpu_us(command) for _ in range(2))
+                         for command in (lambda i: ["SET", i, values[i % 100]], lambda i: ["GET", i])]
+                rows.append([kind, codec, store_info(server)["used_memory"] // count, *(f"{cost:.1f}" for cost in costs)])
+                server.call("FLUSHALL")
+    return table(["values", "COMPRESSION", "bytes a key", "SET, µs", "GET, µs"], rows)
+
+
+def main():
+    p = argparse.ArgumentParser(prog="benchmarks/tiering", description=__doc__)
+    p.add_argument("--limit", type=int, default=100, help="the store's MAXMEMORY in MiB (100)")
+    p.add_argument("--rounds", type=int, default=3)
+    p.add_argument("--seconds", type=float, default=3, help="of each round (3)")
+    p.add_argument("--out", default=True, help="write the report there (default: results/tiering.md)")
+    a = p.parse_args()
+    keys = 10 * a.limit * MIB // VALUE_BYTES
+    with kvrocks(a.limit) as peer, hydrion("hybrid", a.limit) as hybrid, hydrion("disk", a.limit) as disk:
+        servers, loads = [peer, hybrid, disk], []
+        for server in servers:
+            began = time.monotonic()
+            load(server, 0, keys, value=b"x" * VALUE_BYTES)
+            loads.append(f"{server.name} {time.monotonic() - began:.0f} s")
+            say(f"loaded: {loads[-1]}")
+        parts = [throughput(servers, keys, a), footprint(servers, a.limit)]
+        with hydrion("memory", a.limit) as memory:
+            load(memory, 0, HOT_KEYS, value=b"x" * VALUE_BYTES)
+            parts.append(hot_keys([memory, hybrid, disk], keys, a))
+    intro = (f"{keys:,} values of {VALUE_BYTES} bytes, {a.limit} MiB of memory and {TIER_MIB} MiB for the engine; 50 connections"
+             f" without pipelines. Each server has one core, also for its compactions, and the load another. Loading took:"
+             f" {', '.join(loads)}. **The page cache is not limited**: with less data than the machine has memory, it holds"
+             " all files, and this measures CPU, not a disk.")
+    report("Data beyond memory", servers, "\n\n".join([intro, *parts, compression.__doc__, compression()]), a.out)
+
+
+main()
