@@ -1,5 +1,7 @@
 package io.hydrion.command;
 
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
@@ -10,41 +12,44 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
-import org.junit.jupiter.params.AfterParameterizedClassInvocation;
-import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
-import org.junit.jupiter.params.Parameter;
-import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** All transcripts are answered as {@link RecordedReplies}; this needs no other server. */
-@ParameterizedClass
-@ValueSource(strings = {"memory", "hybrid", "disk"})
 class RecordedRepliesTest {
+  private @Nullable Hydrion server;
+
   /** Where all values go after each command. */
-  @Parameter String engine;
+  String engine() {
+    return "memory";
+  }
 
-  private static Hydrion server;
+  boolean runs(Transcript.Section section) {
+    return true;
+  }
 
-  @BeforeParameterizedClassInvocation
-  static void start(String engine) throws Exception {
+  private int start() {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
     server =
         Hydrion.start(
             config
                 .set("io-threads", "1") // so that it sees connections end and begin in their order
                 .set("enable-protected-configs", "yes")
-                .set("tier-every-value", engine)
                 .set("enable-debug-command", "yes")
+                .set("tier-every-value", engine())
                 .build());
+    return server.port();
   }
 
-  @AfterParameterizedClassInvocation
-  static void stop() {
-    server.close();
+  @AfterEach
+  void stop() {
+    if (server != null) {
+      server.close();
+    }
   }
 
   @TestFactory
@@ -55,13 +60,14 @@ class RecordedRepliesTest {
       files = all.filter(Files::isRegularFile).sorted().toList();
     }
     assertThat(files).isNotEmpty();
-    return files.stream().map(RecordedRepliesTest::tests);
+    int port = start();
+    return files.stream().map(file -> tests(file, port));
   }
 
-  private static DynamicNode tests(Path file) {
+  private DynamicNode tests(Path file, int port) {
     return DynamicContainer.dynamicContainer(
         file.getFileName().toString(),
-        Transcript.read(file).stream()
+        Transcript.read(file).stream().filter(this::runs)
             .map(
                 section ->
                     DynamicTest.dynamicTest(
@@ -69,7 +75,7 @@ class RecordedRepliesTest {
                         () ->
                             assertThat(
                                     RecordedReplies.differences(
-                                        server.port(), Files.readAllLines(file), section))
+                                        port, Files.readAllLines(file), section))
                                 .isEmpty())));
   }
 }

@@ -1,5 +1,7 @@
 package io.hydrion.command.server;
 
+import io.hydrion.store.ColdRecord;
+import io.hydrion.store.ColdKeys;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -227,6 +229,12 @@ public final class DebugCommands {
       Partition partition = shard.partition(request.db().index());
       boolean found = partition != null && partition.find(entry); // even if it has expired
       if (found) {
+        if (entry.isCold() && partition != null && partition.cold() instanceof ColdKeys cold) {
+          cold.load(entry);
+        }
+        if (entry.isCompressed()) {
+          ColdRecord.pointAtDecompressed(entry);
+        }
         to.accept(entry);
       }
       return found;

@@ -171,7 +171,7 @@ public final class TierDirectory implements AutoCloseable {
     Path data = Files.createDirectories(root.resolve(DATA));
     StorageEngine engine = provider().open(data, settings.get(TIER_MEMORY));
     var keys = disk instanceof EncryptedDisk encrypted ? encrypted.keys() : null;
-    tier = new Stores.Tier(new DiskTier(engine, data, keys), new RdbSerializer(keyspace));
+    tier = new Stores.Tier(new DiskTier(engine, data, keys), new RdbSerializer(keyspace, settings));
     return tier;
   }
 

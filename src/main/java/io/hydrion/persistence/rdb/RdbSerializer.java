@@ -1,5 +1,9 @@
 package io.hydrion.persistence.rdb;
 
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
+import io.hydrion.config.Directive;
+import java.util.List;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
@@ -25,8 +29,11 @@ public final class RdbSerializer implements ColdRecord.Serializer {
               .set("zset-max-listpack-entries", "0")
               .build());
 
-  public RdbSerializer(Keyspace keyspace) {
+  public RdbSerializer(Keyspace keyspace, Settings settings) {
     this.keyspace = keyspace;
+    for (Directive<?> limit : List.of(STREAM_NODE_MAX_BYTES, STREAM_NODE_MAX_ENTRIES)) {
+      settings.addListener(() -> neverPacked.set(limit.name(), settings.text(limit)), limit);
+    }
   }
 
   @Override
