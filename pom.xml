@@ -1069,6 +1069,13 @@
                     <include>io/hydrion/config/Config.java</include>
                     <include>io/hydrion/config/ConfigException.java</include>
                     <include>io/hydrion/config/ShutdownOption.java</include>
+                    <include>io/hydrion/util/SettingsView.java</include>
+                    <include>io/hydrion/persistence/log/PersistenceBackend.java</include>
+                    <include>io/hydrion/persistence/log/LogDirectory.java</include>
+                    <include>io/hydrion/persistence/log/LogSink.java</include>
+                    <include>io/hydrion/persistence/log/LogDamageException.java</include>
+                    <include>io/hydrion/persistence/log/SnapshotWriter.java</include>
+                    <include>io/hydrion/util/io/Disk.java</include>
                     <include>io/hydrion/time/Clock.java</include>
                     <include>io/hydrion/event/*.java</include>
                     <include>io/hydrion/event/store/EventStore.java</include>

@@ -1,9 +1,9 @@
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.Event;
-import io.hydrion.event.store.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
+import io.hydrion.event.store.EventStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -18,13 +18,13 @@ import java.util.concurrent.CompletionException;
 public final class BankAccount {
   private static final String USAGE =
       """
-      run                          shows all of these
-      run open ACCOUNT             opens an account
-      run deposit ACCOUNT AMOUNT   pays in
-      run withdraw ACCOUNT AMOUNT  pays out, if there is enough
+      run                                 shows all of these
+      run open ACCOUNT [OWNER]            opens an account
+      run deposit ACCOUNT AMOUNT [NOTE]   pays in
+      run withdraw ACCOUNT AMOUNT [NOTE]  pays out, if there is enough
       run balance ACCOUNT
-      run history ACCOUNT          what has happened to it
-      run all                      what has happened to all of them\
+      run history ACCOUNT                 what has happened to it
+      run all                             what has happened to all of them\
       """;
 
   /** What an account's events add up to, and how many there are. */
@@ -66,14 +66,19 @@ public final class BankAccount {
 
   private void run(String... args) throws IOException {
     switch (args[0] + " " + args.length) {
-      case "open 2" -> open(args[1]);
-      case "deposit 3" -> change(args[1], amount(args[2]), "deposited");
-      case "withdraw 3" -> change(args[1], -amount(args[2]), "withdrawn");
+      case "open 2", "open 3" -> open(args[1], note(args, 2));
+      case "deposit 3", "deposit 4" -> change(args[1], amount(args[2]), "deposited", note(args, 3));
+      case "withdraw 3", "withdraw 4" ->
+          change(args[1], -amount(args[2]), "withdrawn", note(args, 3));
       case "balance 2" -> System.out.println(state(args[1]).balance());
       case "history 2" -> print(Selection.stream(args[1], 0));
       case "all 1" -> print(Selection.all(0));
       default -> throw new IllegalArgumentException(USAGE);
     }
+  }
+
+  private static String note(String[] args, int at) {
+    return at < args.length ? " " + args[at] : "";
   }
 
   private static long amount(String text) {
@@ -84,14 +89,14 @@ public final class BankAccount {
     return Long.parseLong(text);
   }
 
-  private void open(String account) {
-    if (!append(account, "opened", 0, EventStore.NO_STREAM)) {
+  private void open(String account, String owner) {
+    if (!append(account, "opened", 0, owner, EventStore.NO_STREAM)) {
       throw new IllegalArgumentException("there is an account " + account);
     }
   }
 
   /** Decides on what is there, and tries again when somebody else was faster. */
-  private void change(String account, long amount, String type) throws IOException {
+  private void change(String account, long amount, String type, String note) throws IOException {
     State state;
     do {
       state = state(account);
@@ -100,12 +105,13 @@ public final class BankAccount {
       } else if (state.balance() > Long.MAX_VALUE - Math.max(amount, 0)) {
         throw new IllegalArgumentException("the account is full");
       }
-    } while (!append(account, type, amount, state.version()));
+    } while (!append(account, type, amount, note, state.version()));
   }
 
   /** Appends an event if the account still has as many as it is decided on. */
-  private boolean append(String account, String type, long amount, long expectedVersion) {
-    byte[] data = Long.toString(amount).getBytes(StandardCharsets.UTF_8);
+  private boolean append(
+      String account, String type, long amount, String note, long expectedVersion) {
+    byte[] data = "%+d%s".formatted(amount, note).getBytes(StandardCharsets.UTF_8);
     NewEvent event = new NewEvent(UUID.randomUUID().toString(), type, data);
     try {
       store.append(account, event, expectedVersion).join();
@@ -134,7 +140,12 @@ public final class BankAccount {
   }
 
   private static long amount(Event event) {
-    return Long.parseLong(new String(event.data(), StandardCharsets.UTF_8));
+    return Long.parseLong(text(event).split(" ", 2)[0]);
+  }
+
+  /** An amount with its sign, and perhaps a note. */
+  private static String text(Event event) {
+    return new String(event.data(), StandardCharsets.UTF_8);
   }
 
   private List<Event> page(Selection from) throws IOException {
@@ -145,7 +156,7 @@ public final class BankAccount {
     Selection next = from;
     for (List<Event> page; !(page = page(next)).isEmpty(); ) {
       for (Event event : page) {
-        System.out.printf("%s %s %+d%n", event.stream(), event.type(), amount(event));
+        System.out.println(event.stream() + " " + event.type() + " " + text(event));
       }
       Event last = page.getLast();
       next =

@@ -3,6 +3,7 @@ package io.hydrion.cli;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.DryRun;
 import io.hydrion.engine.Exposure;
+import io.hydrion.persistence.lifecycle.PersistenceBackends;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -37,6 +38,7 @@ final class CheckConfig extends Tool {
   int run() {
     try {
       DryRun config = DryRun.load(Path.of(file), environment);
+      PersistenceBackends.chosen(config.settings());
       Exposure exposure = Exposure.of(config.settings());
       out.print(file + " is valid.\n");
       print("Listens", exposure.listeners());

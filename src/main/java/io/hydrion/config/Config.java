@@ -153,7 +153,7 @@ public final class Config {
       return this;
     }
 
-    /** Environment variables, of which those that start with HYDRION_ are used. */
+    /** Environment variables, of which HyperionPathConfig and all HYDRION_… are used. */
     public Builder environment(Map<String, String> variables) {
       environment = Map.copyOf(variables);
       return this;

@@ -7,6 +7,8 @@ import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.REPLICAOF;
+import static io.hydrion.config.Directives.SHARDS;
+import static io.hydrion.config.Directives.SHARDS_MAX;
 
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.util.io.OsErrors;
@@ -249,6 +251,10 @@ final class ConfigLoader {
       throw new ConfigException(conflict);
     }
     checkLogFile();
+    long shardsMax = (Long) values[SHARDS_MAX.index()];
+    if (shardsMax > 0 && (Long) values[SHARDS.index()] > shardsMax) {
+      throw SHARDS.error("shards is higher than shards-max");
+    }
     if (isSet(CLUSTER_ENABLED, true) && !isSet(REPLICAOF, "")) {
       throw new ConfigException("replicaof directive not allowed in cluster mode");
     }

@@ -83,8 +83,9 @@ public final class Directives {
       choice("transport", Transport.class, "auto", "auto", "epoll", "io_uring", "nio")
           .immutable()
           .hiddenName();
-  public static final Directive<Integer> SHARDS =
-      integer("shards", 0, 65536, 0).immutable().hiddenName();
+  public static final Directive<Integer> SHARDS = integer("shards", 0, 65536, 0).hiddenName();
+  public static final Directive<Integer> SHARDS_MAX =
+      integer("shards-max", 0, 64, 0).immutable().hiddenName();
 
   // ---- http
 
@@ -448,7 +449,7 @@ public final class Directives {
   public static final Directive<String> APPENDFSYNC =
       choice("appendfsync", "everysec", "everysec", "always", "no");
   public static final Directive<String> LOG_FORMAT =
-      choice("log-format", "aof", "aof", "wal").immutable().hiddenName();
+      text("log-format", "aof").immutable().hiddenName();
   public static final Directive<Boolean> AOF_CHECKSUMS =
       bool("aof-checksums", "yes").immutable().hiddenName();
   public static final Directive<String> WAL_DIRNAME =

@@ -20,8 +20,12 @@ final class EnvironmentParser {
 
   private static final String PREFIX = "HYDRION_";
 
+  /** Hyperion's name for {@code HYDRION_CLUSTER_FILE}, which overrides it. */
+  private static final String CLUSTER_FILE = "HyperionPathConfig";
+
   /** Variables used by the launcher. */
-  private static final Set<String> RESERVED = Set.of("HOME", "JAVA", "JAVA_HOME", "JAVA_OPTS");
+  private static final Set<String> RESERVED =
+      Set.of("CLASSPATH", "HOME", "JAVA", "JAVA_HOME", "JAVA_OPTS");
 
   /** Variables that Kubernetes and Docker links set for a service named hydrion. */
   private static final Pattern INJECTED =
@@ -36,6 +40,10 @@ final class EnvironmentParser {
    */
   static void forEach(
       Map<String, String> variables, Consumer<SourceLine> consumer, Consumer<String> warn) {
+    String clusterFile = variables.getOrDefault(CLUSTER_FILE, "");
+    if (!clusterFile.isEmpty()) {
+      read(CLUSTER_FILE, Directives.CLUSTER_FILE, clusterFile, consumer);
+    }
     for (Map.Entry<String, String> variable : new TreeMap<>(variables).entrySet()) {
       String key = variable.getKey();
       if (!key.startsWith(PREFIX) || isForeign(key.substring(PREFIX.length()))) {

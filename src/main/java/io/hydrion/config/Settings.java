@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.IO_THREADS;
 import static io.hydrion.config.Directives.PORT;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Methods for commands return null for OK, otherwise the error reply with its code.
  */
-public final class Settings {
+public final class Settings implements SettingsView {
   private static final String SYNTAX_ERROR = "ERR syntax error";
   private static final String LOADING = "LOADING Redis is loading the dataset in memory";
 
@@ -59,6 +60,11 @@ public final class Settings {
   /** The value of a directive as CONFIG GET shows it. */
   public String text(Directive<?> directive) {
     return directive.kind().format(value(directive));
+  }
+
+  @Override
+  public String text(String directive) {
+    return text(Directive.of(directive));
   }
 
   Object value(Directive<?> directive) {
@@ -105,7 +111,7 @@ public final class Settings {
     return text.isEmpty() ? null : text;
   }
 
-  /** A path of the configuration, made absolute against {@code dir}. */
+  @Override
   public Path resolve(String path) {
     return get(DIR).resolve(path).normalize();
   }

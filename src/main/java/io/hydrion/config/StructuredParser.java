@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class StructuredParser {
   private static final int VALUES_MAX = 100_000;
+
+  /** HyperCache's sections, which only group directives. */
+  private static final Set<String> SECTIONS =
+      Set.of("server", "storage", "persistence", "cluster", "logging");
 
   private final String file;
   private final JsonParser in;
@@ -80,10 +85,23 @@ final class StructuredParser {
       throw fault(null, "a configuration file is an object whose keys are directives");
     }
     while (in.nextToken() == JsonToken.FIELD_NAME) {
-      parseDirective(in.currentName());
+      if (SECTIONS.contains(in.currentName())) {
+        parseSection();
+      } else {
+        parseDirective(in.currentName());
+      }
     }
     if (in.nextToken() != null) {
       throw fault(null, "unexpected content after the end of the configuration");
+    }
+  }
+
+  private void parseSection() throws IOException {
+    if (in.nextToken() != JsonToken.START_OBJECT) {
+      throw fault(null, "a section is an object whose keys are directives");
+    }
+    while (in.nextToken() == JsonToken.FIELD_NAME) {
+      parseDirective(in.currentName());
     }
   }
 

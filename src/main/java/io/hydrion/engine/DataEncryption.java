@@ -8,12 +8,12 @@ import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
 import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
-import static io.hydrion.config.Directives.WAL_DIRNAME;
 
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.persistence.lifecycle.PersistenceBackends;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
@@ -196,8 +196,7 @@ final class DataEncryption {
       files.add(settings.resolve(name));
     }
     List<String> directories = new ArrayList<>();
-    directories.add(settings.get(APPENDDIRNAME));
-    directories.add(settings.get(WAL_DIRNAME));
+    PersistenceBackends.ALL.forEach(backend -> directories.add(backend.directoryName(settings)));
     directories.add(SetAsideFiles.DIRECTORY);
     directories.addAll(EventService.directoryNames(settings));
     if (settings.get(CLUSTER_ENABLED)) {

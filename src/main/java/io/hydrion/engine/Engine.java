@@ -10,7 +10,6 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SECURE_DELETE;
-import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.TIER_EVERY_VALUE;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 import static java.util.concurrent.CompletableFuture.completedFuture;
@@ -45,6 +44,7 @@ import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.execution.dispatch.Dispatcher;
+import io.hydrion.execution.dispatch.Stripes;
 import io.hydrion.execution.dispatch.UserConnections;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
@@ -303,7 +303,8 @@ public final class Engine implements AutoCloseable {
         TierDirectory.savedSeed(settings, disk)
             .orElseGet(() -> Long.getLong("hydrion.hash.seed", SeededHash.newSeed()));
     Keyspace keyspace =
-        new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
+        new Keyspace(Stripes.shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
+    Stripes.follow(settings, keyspace);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
     ServerFlags flags = new ServerFlags(settings);
     KeyListeners keyListeners = new KeyListeners(flags::setHasKeyListeners);
@@ -336,13 +337,6 @@ public final class Engine implements AutoCloseable {
         new Logins(settings, clock, users, audit),
         new RateLimiter(
             settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
-  }
-
-  /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */
-  private static int shardCount(Settings settings) {
-    int wanted =
-        settings.get(SHARDS) > 0 ? settings.get(SHARDS) : Math.max(16, settings.ioThreads() * 8);
-    return Math.min(Keyspace.SHARDS_MAX, Integer.highestOneBit(wanted * 2 - 1));
   }
 
   private Persistence persistence(Disk disk, String runId) {

@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -342,6 +343,21 @@ public final class Request implements Arguments {
   /** Counts changes without signalling them. */
   public void countChanges(long changes) {
     worker.stats().dirty += changes;
+  }
+
+  /**
+   * Runs a task under the locks of all shards, for a command that has no keys and is not nested.
+   */
+  public @Nullable String underAllLocks(Supplier<@Nullable String> task) {
+    assert !isNested();
+    if (!worker.locks().holdAll(keyspace().allShards(), false)) {
+      throw new CommandError(Errors.BUSY);
+    }
+    try {
+      return task.get();
+    } finally {
+      worker.locks().release();
+    }
   }
 
   /**

@@ -98,6 +98,11 @@ public final class Keyspace {
     return shards.length == 64 ? -1L : (1L << shards.length) - 1;
   }
 
+  /** How many locks the shards share. */
+  public int stripeCount() {
+    return locks.stripes();
+  }
+
   /** The locks of the shards. */
   public ShardLocks locks() {
     return locks;

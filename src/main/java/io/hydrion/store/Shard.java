@@ -8,9 +8,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** A range of hash slots of all databases, under one lock. */
-public final class Shard extends ShardLock {
-  private static final long serialVersionUID = 1;
+/** A range of hash slots of all databases, under a lock that its neighbors may share. */
+public final class Shard {
   private static final VarHandle MEMORY;
 
   static {
@@ -21,10 +20,13 @@ public final class Shard extends ShardLock {
     }
   }
 
+  /** Replaced only by a thread that holds both it and its successor. */
+  volatile ShardLock lock;
+
   private final int index;
   private final int slots;
   private final long seed;
-  private final transient @Nullable Partition[] partitions;
+  private final @Nullable Partition[] partitions;
 
   @SuppressWarnings("UnusedVariable") // accessed through MEMORY
   private long memory;
@@ -34,16 +36,16 @@ public final class Shard extends ShardLock {
   /** The bits of the current snapshots. */
   private int listening;
 
-  private final transient @Nullable SnapshotListener[] listeners =
+  private final @Nullable SnapshotListener[] listeners =
       new SnapshotListener[Keyspace.SNAPSHOTS_MAX];
 
-  private final transient SlabAllocator slabs;
-  private final transient TypeRegistry types;
+  private final SlabAllocator slabs;
+  private final TypeRegistry types;
 
   /** A dropped partition, and the bits of the snapshots that may still read it. */
   private record Dropped(Partition partition, int readers) {}
 
-  private final transient List<Dropped> dropped = new ArrayList<>();
+  private final List<Dropped> dropped = new ArrayList<>();
 
   public Shard(
       int index, int shards, int databases, long seed, TypeRegistry types, SlabAllocator slabs) {
@@ -51,8 +53,49 @@ public final class Shard extends ShardLock {
     this.slabs = slabs;
     this.seed = seed;
     this.index = index;
+    lock = new ShardLock(1L << index);
     slots = Partition.slotsOf(shards);
     partitions = new Partition[2 * databases];
+  }
+
+  /** Locks the shard, waiting while another thread holds its lock; reentrant. */
+  public void lock() {
+    ShardLock taken;
+    do {
+      taken = lock;
+      taken.lock();
+    } while (!keep(taken));
+  }
+
+  /** Locks the shard if no other thread holds its lock. */
+  public boolean tryLock() {
+    ShardLock taken = lock;
+    return taken.tryLock() && keep(taken);
+  }
+
+  /** Waits for the lock for at most this many nanoseconds; interrupts do not end the wait. */
+  public boolean tryLock(long nanos) {
+    ShardLock taken = lock;
+    return taken.tryLock(nanos) && keep(taken);
+  }
+
+  /** Releases a lock that was replaced while the caller was acquiring it. */
+  private boolean keep(ShardLock taken) {
+    if (taken == lock) {
+      return true;
+    }
+    taken.unlock();
+    return false;
+  }
+
+  /** Must be called as often as the shard was locked. */
+  public void unlock() {
+    lock.unlock();
+  }
+
+  /** Whether the calling thread holds the shard's lock. */
+  public boolean isHeld() {
+    return lock.isHeld();
   }
 
   public int index() {

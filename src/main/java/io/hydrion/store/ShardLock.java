@@ -2,8 +2,8 @@ package io.hydrion.store;
 
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
 
-/** A reentrant lock that stores its owner's thread ID. */
-public class ShardLock extends AbstractQueuedSynchronizer {
+/** The reentrant lock of a stripe of adjacent shards. It stores its owner's thread ID. */
+public final class ShardLock extends AbstractQueuedSynchronizer {
   /*
    * ReentrantLock of java.util.concurrent stores a reference to its owner at each lock and clears
    * it at each unlock, and with G1, storing a reference into an old object costs a memory fence. A
@@ -13,18 +13,34 @@ public class ShardLock extends AbstractQueuedSynchronizer {
 
   private long holder;
 
+  /** The shards of the stripe, one bit each. */
+  final long shards;
+
+  /** Keeps the next lock out of this one's cache line. */
+  @SuppressWarnings({"UnusedVariable", "MultiVariableDeclaration"})
+  private long pad1, pad2, pad3, pad4, pad5, pad6;
+
+  ShardLock(long shards) {
+    this.shards = shards;
+  }
+
+  /** How often the holder has locked each shard, if it has locked all equally often. */
+  int holdsPerShard() {
+    return getState() / Long.bitCount(shards);
+  }
+
   /** Acquires the lock, waiting while another thread holds it; reentrant. */
-  public final void lock() {
+  public void lock() {
     acquire(1);
   }
 
   /** Acquires the lock if no other thread holds it. */
-  public final boolean tryLock() {
+  public boolean tryLock() {
     return tryAcquire(1);
   }
 
   /** Waits for the lock for at most this many nanoseconds; interrupts do not end the wait. */
-  public final boolean tryLock(long nanos) {
+  public boolean tryLock(long nanos) {
     long since = System.nanoTime();
     boolean isInterrupted = false;
     try {
@@ -43,23 +59,23 @@ public class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   /** Releases the lock; must be called as often as it was acquired. */
-  public final void unlock() {
+  public void unlock() {
     release(1);
   }
 
   /** See {@link ShardLocks#takeOver}. */
-  final void takeOver() {
+  void takeOver() {
     assert getState() != 0;
     holder = Thread.currentThread().threadId();
   }
 
   /** Whether the calling thread holds the lock. */
-  public final boolean isHeld() {
+  public boolean isHeld() {
     return isHeldExclusively();
   }
 
   @Override
-  protected final boolean tryAcquire(int count) {
+  protected boolean tryAcquire(int count) {
     long caller = Thread.currentThread().threadId();
     int held = getState();
     if (held == 0) {
@@ -77,7 +93,7 @@ public class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   @Override
-  protected final boolean tryRelease(int count) {
+  protected boolean tryRelease(int count) {
     if (!isHeldExclusively()) {
       throw new IllegalMonitorStateException();
     }
@@ -90,7 +106,7 @@ public class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   @Override
-  protected final boolean isHeldExclusively() {
+  protected boolean isHeldExclusively() {
     return getState() != 0 && holder == Thread.currentThread().threadId();
   }
 }

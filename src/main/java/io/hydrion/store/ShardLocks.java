@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -20,6 +21,10 @@ public final class ShardLocks {
    *     what the reaching thread wants, it releases all locks and starts over;
    *   - a thread that waits for the right holds no lock.
    * Nothing that has changed data is ever undone or run twice.
+   *
+   * Adjacent shards form a stripe and share its lock, so the order of shards is also that of locks.
+   * The stripes change only while one thread holds all locks: whoever holds a shard sees no change.
+   * A thread that has waited for a replaced lock notices that once it has it, and tries the new one.
    */
 
   /** How often a thread that holds locks while waiting checks whether to give way. */
@@ -31,15 +36,67 @@ public final class ShardLocks {
   private final Shard[] shards;
   private final ReentrantLock reach = new ReentrantLock();
 
-  /** The shard that the thread with the right to reach waits for. */
+  /** The stripe that the thread with the right to reach waits for. */
   private volatile long wanted;
 
   /** Shards for which a thread has waited in vain. */
   private final AtomicLong stuck = new AtomicLong();
 
+  private volatile int stripes;
+
   ShardLocks(Shard[] shards) {
     this.shards = shards;
+    stripes = shards.length;
   }
+
+  // ---- stripes
+
+  /** How many locks there are. */
+  public int stripes() {
+    return stripes;
+  }
+
+  /** The number of a shard's stripe when there are so many stripes. */
+  public int stripeOf(int shard, int count) {
+    return shard * count / shards.length;
+  }
+
+  /** Divides the shards among so many new locks. The caller holds no shard, or all of them. */
+  public void restripe(int count) {
+    if (count < 1 || count > shards.length) {
+      throw new IllegalArgumentException("stripes: " + count);
+    }
+    long[] sets = new long[count];
+    for (int i = 0; i < shards.length; i++) {
+      sets[stripeOf(i, count)] |= 1L << i;
+    }
+    ShardLock[] next = Arrays.stream(sets).mapToObj(ShardLock::new).toArray(ShardLock[]::new);
+    long all = -1L >>> (Long.SIZE - shards.length);
+    lock(all);
+    int holds = shards[0].lock.holdsPerShard();
+    for (ShardLock each : next) {
+      each.acquire(holds * Long.bitCount(each.shards));
+    }
+    for (int i = 0; i < shards.length; i++) {
+      ShardLock old = shards[i].lock;
+      shards[i].lock = next[stripeOf(i, count)];
+      old.release(holds);
+    }
+    stripes = count;
+    stuck.set(0);
+    unlock(all);
+  }
+
+  /** These shards, and those that share their locks. */
+  private long withNeighbors(long set) {
+    long all = 0;
+    for (long rest = set; rest != 0; rest &= ~all) {
+      all |= shards[Long.numberOfTrailingZeros(rest)].lock.shards;
+    }
+    return all;
+  }
+
+  // ---- locking
 
   /** Locks a set of shards, some or all of which the caller may already hold. */
   public void lock(long set) {
@@ -55,11 +112,12 @@ public final class ShardLocks {
 
   /**
    * Makes the caller the holder of locks that another thread lends or returns to it. The two
-   * threads must synchronize the handover themselves; for all others the shards stay locked.
+   * threads must synchronize the handover themselves; for all others the shards stay locked. A lock
+   * is lent with its whole stripe.
    */
   public void takeOver(long set) {
     for (long rest = set; rest != 0; rest &= rest - 1) {
-      shards[Long.numberOfTrailingZeros(rest)].takeOver();
+      shards[Long.numberOfTrailingZeros(rest)].lock.takeOver();
     }
   }
 
@@ -79,7 +137,7 @@ public final class ShardLocks {
       }
       if (rest == 0) {
         if (stuck.get() != 0) {
-          stuck.getAndUpdate(bits -> bits & ~set);
+          stuck.getAndUpdate(bits -> bits & ~withNeighbors(set));
         }
         return true;
       }
@@ -95,7 +153,7 @@ public final class ShardLocks {
   }
 
   private void addStuck(long shard) {
-    stuck.getAndUpdate(bits -> bits | shard);
+    stuck.getAndUpdate(bits -> bits | withNeighbors(shard));
   }
 
   private static boolean isOver(long timeoutNs, long sinceNs) {
@@ -165,7 +223,7 @@ public final class ShardLocks {
     for (long rest = more; rest != 0; rest &= rest - 1) {
       Shard shard = shards[Long.numberOfTrailingZeros(rest)];
       if (!shard.tryLock()) {
-        wanted = Long.lowestOneBit(rest);
+        wanted = shard.lock.shards;
         shard.lock();
         wanted = 0;
       }

@@ -119,6 +119,7 @@ class CheckConfigTest {
           cluster-enabled yes;tls-cluster yes   | tls-cert-file
           bind ""                               | not listen anywhere
           port 0                                | not listen anywhere
+          log-format zip                        | known are: aof, wal
           """)
   void whatStopsTheStart_isStatus1(String lines, String error) throws IOException {
     assertThat(check(1, lines)).contains(error);

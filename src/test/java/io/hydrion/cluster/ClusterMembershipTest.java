@@ -10,14 +10,20 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.cluster.gossip.Discovery;
+import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
 import io.hydrion.limits.Logins;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.LogLines;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -170,6 +176,31 @@ class ClusterMembershipTest extends RealNodes {
 
     assertThatThrownBy(() -> start("copy"))
         .hasMessageContaining("Node " + id(original) + " is already running at");
+  }
+
+  @Test
+  void nodeWithAnotherClusterFile_doesNotJoin_andNamesTheFields() throws IOException {
+    Hydrion a = startWithFile("a", "main", "");
+    try (LogLines log = new LogLines(Discovery.class.getName())) {
+      startWithFile("b", "other", seed(a));
+      await().atMost(Duration.ofMinutes(1)).until(() -> !log.lines().isEmpty());
+      assertThat(log.lines().getFirst())
+          .contains("does not join", "ClusterName (other here, main there)");
+    }
+    assertThat(call(a, "CLUSTER INFO")).contains("cluster_known_nodes:1");
+  }
+
+  private Hydrion startWithFile(String host, String cluster, String seeds) throws IOException {
+    List<ClusterFile.Member> members =
+        List.of(
+            new ClusterFile.Member("a", "127.0.0.1", 1, "", List.of()),
+            new ClusterFile.Member("b", "127.0.0.1", 2, "", List.of()));
+    Path file = directory.resolve(host + ".json");
+    Files.writeString(file, new ClusterFile(cluster, members).toJson());
+    String[] settings = {
+      "cluster-file", file.toString(), "cluster-file-node", host, "cluster-seeds", seeds
+    };
+    return start(host, new FileDisk(), settings);
   }
 
   @Test

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * memstore's shards come and go while it runs. Here these are the nodes of a cluster; the number of
- * shards within a node changes at a start ({@code MemstoreTest}); see decision 43.
+ * shards within a node changes by CONFIG SET ({@code StripesTest}); see decision 126.
  */
 @Timeout(120)
 class MemstoreShardingTest {

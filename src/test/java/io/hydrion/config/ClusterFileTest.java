@@ -10,6 +10,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -84,6 +86,20 @@ class ClusterFileTest {
     assertThat(new Settings(config).get(CLUSTER_ENABLED)).isTrue();
     assertThat(new Settings(config).get(CLUSTER_SEEDS)).isEqualTo("10.0.0.1:7001 10.0.0.1:7002");
     assertThat(new Settings(config).get(CLUSTER_ANNOUNCE_IP)).isEqualTo("10.0.0.9");
+  }
+
+  @Test
+  void file_isNamedByHyperionsVariable_unlessAnotherSourceNamesOne() throws Exception {
+    Files.writeString(directory.resolve("one.json"), file(node("a", 7001)));
+    Files.writeString(directory.resolve("two.json"), file(node("a", 7002)));
+    Config.Builder config =
+        Config.builder()
+            .baseDirectory(directory)
+            .set("cluster-file-node", "a")
+            .environment(Map.of("HyperionPathConfig", "one.json"));
+    assertThat(new Settings(config.build()).get(PORT)).isEqualTo(7001);
+    config.arguments(List.of("--cluster-file", "two.json"));
+    assertThat(new Settings(config.build()).get(PORT)).isEqualTo(7002);
   }
 
   @Test

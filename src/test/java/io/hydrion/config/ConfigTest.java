@@ -35,6 +35,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -262,6 +263,26 @@ class ConfigTest {
               org.assertj.core.groups.Tuple.tuple("FLUSHALL", ""),
               org.assertj.core.groups.Tuple.tuple("CONFIG", "admin"));
     }
+  }
+
+  @Test
+  void yaml_sections_groupDirectives() throws Exception {
+    String yaml =
+        """
+        server:
+          port: 7001
+          bind: [127.0.0.1]
+        storage: {maxmemory: 1gb}
+        persistence: {appendfsync: always}
+        cluster: {}
+        logging:
+          loglevel: debug
+        databases: 3
+        """;
+    Settings settings = new Settings(builder("a.yaml", yaml).build());
+    assertThat(Stream.of("port", "appendfsync", "loglevel", "databases").map(settings::text))
+        .containsExactly("7001", "always", "debug", "3");
+    assertThatThrownBy(builder("b.yaml", "server: 1")::build).hasMessageContaining("a section is");
   }
 
   @Test

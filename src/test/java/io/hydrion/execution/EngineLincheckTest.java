@@ -47,7 +47,7 @@ class EngineLincheckTest {
   /** One for all: a new one for each of thousands of runs would take longer than the runs. */
   private static final Engine ENGINE =
       new Engine(
-          new Settings(Config.builder().set("shards", "4").set("io-threads", "2").build()),
+          new Settings(Config.builder().set("shards-max", "4").set("io-threads", "2").build()),
           engine -> List.of(),
           Map.of(),
           CLOCK,

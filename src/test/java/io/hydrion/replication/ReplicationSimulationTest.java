@@ -57,7 +57,7 @@ class ReplicationSimulationTest {
               .port(port)
               .set("enable-debug-command", "yes")
               .set("databases", "1")
-              .set("shards", "2")
+              .set("shards-max", "2")
               .set("repl-timeout", "2")
               .set("repl-backlog-size", "16kb")
               .set("replica-read-only", "no")

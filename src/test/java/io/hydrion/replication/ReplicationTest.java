@@ -26,6 +26,7 @@ import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 import org.awaitility.core.ConditionTimeoutException;
@@ -630,8 +631,9 @@ public class ReplicationTest {
   }
 
   @Test
-  void replicaThatIsBehind_showsOnlyPrefixesOfTheStream() throws Exception {
+  void replicaThatIsBehind_showsOnlyPrefixesOfTheStream_whileItsLocksChange() throws Exception {
     int rounds = 30_000;
+    AtomicInteger polls = new AtomicInteger();
     List<String> keys = List.of("a", "b", "c", "d", "e", "f", "g", "h");
     String[] read = Stream.concat(Stream.of("MGET"), keys.stream()).toArray(String[]::new);
     int primaryPort = start(OWN);
@@ -648,6 +650,8 @@ public class ReplicationTest {
           .pollInterval(Duration.ofMillis(1))
           .until(
               () -> {
+                String shards = "" + (1 + polls.incrementAndGet() * 7 % 32);
+                assertThat(replica.call("CONFIG", "SET", "shards", shards)).isEqualTo("+OK\r\n");
                 List<Integer> counts =
                     RawReply.elements(replica.call(read)).stream()
                         .map(bulk -> Integer.valueOf(bulk.substring(bulk.indexOf('\n')).strip()))

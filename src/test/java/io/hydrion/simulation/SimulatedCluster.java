@@ -67,7 +67,7 @@ final class SimulatedCluster {
         .set("dir", ".")
         .set("transport", "nio")
         .set("io-threads", "1")
-        .set("shards", "2")
+        .set("shards-max", "2")
         .set("latency-tracking", "no")
         .set("rdbcompression", "no")
         .set("save", hasLog ? "" : "8 1")

@@ -73,7 +73,7 @@ class DefragmentationTest {
   private Engine newEngine() {
     Config config =
         Config.builder()
-            .set("shards", "2")
+            .set("shards-max", "2")
             .set("enable-debug-command", "yes")
             .set("stream-node-max-entries", "1")
             .build();

@@ -141,6 +141,14 @@ public class KeyspaceLincheckTest {
     }
   }
 
+  /** Also while the locks are replaced. */
+  public static class Restriping extends Reaching {
+    @Operation
+    public void restripe(int key) {
+      keyspace.locks().restripe(1 + key);
+    }
+  }
+
   /** The same without any thought of threads. */
   public static class Numbers {
     private final long[] values = new long[KEYS];
@@ -157,6 +165,8 @@ public class KeyspaceLincheckTest {
     public void moveFurther(int from, int to) {
       move(from, to);
     }
+
+    public void restripe(int key) {}
 
     public List<Long> all() {
       return Arrays.stream(values).boxed().toList();
@@ -190,5 +200,10 @@ public class KeyspaceLincheckTest {
   @Test
   void locksTakenOnTheWay_underStress() {
     sized(new StressOptions(), 20, 500).check(Reaching.class);
+  }
+
+  @Test
+  void locksThatAreReplaced_underStress() {
+    sized(new StressOptions(), 10, 300).check(Restriping.class);
   }
 }

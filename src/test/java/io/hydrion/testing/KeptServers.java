@@ -35,9 +35,9 @@ public final class KeptServers {
     return String.valueOf(CommandTest.run(client, words));
   }
 
-  /** A field of INFO persistence. */
+  /** A field of INFO. */
   public static String info(HydrionClient client, String field) {
-    String all = run(client, "INFO", "persistence");
+    String all = run(client, "INFO");
     int at = all.indexOf("\r\n" + field + ":") + field.length() + 3;
     return all.substring(at, all.indexOf('\r', at));
   }

@@ -231,7 +231,8 @@ public final class InfoSections {
       out.field("shutdown_in_milliseconds", shutdownMillis);
     }
     listeners();
-    out.field("shards", context.keyspace().shardCount());
+    out.field("shards", context.keyspace().stripeCount());
+    out.field("shards_max", context.keyspace().shardCount());
   }
 
   private void instanceInfo(String build, String mode) {

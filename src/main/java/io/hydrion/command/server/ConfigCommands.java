@@ -3,6 +3,7 @@ package io.hydrion.command.server;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.config.Directives.IP_DENY;
+import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.cluster.Cluster;
@@ -12,6 +13,7 @@ import io.hydrion.command.Offload;
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.util.text.ConfigText;
@@ -120,9 +122,11 @@ public final class ConfigCommands {
 
   private void set(Request request, RespWriter out) {
     boolean filtersAddresses = false;
+    boolean restripes = false;
     for (int i = 2; i + 1 < request.argc(); i += 2) {
       Directive directive = Directive.find(request.text(i));
       filtersAddresses |= directive == IP_ALLOW || directive == IP_DENY;
+      restripes |= directive == SHARDS;
       if (directive != null && directive.sensitive()) {
         request.redact(i + 1);
       }
@@ -130,7 +134,13 @@ public final class ConfigCommands {
     List<String> pairs = arguments(request);
     Cluster cluster = currentCluster.get();
     boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
-    String error = request.settings().set(pairs, request.session().isLocal(), false);
+    Supplier<@Nullable String> change =
+        () -> request.settings().set(pairs, request.session().isLocal(), false);
+    if (restripes && request.isNested()) {
+      throw new CommandError("ERR shards cannot be changed inside a transaction");
+    }
+    // Shards first: a transaction may hold some while it waits for the settings.
+    String error = restripes ? request.underAllLocks(change) : change.get();
     if (error == null && filtersAddresses) {
       closeDenied.accept(request.session());
     }

@@ -349,6 +349,7 @@ public final class EventRoutes implements Routes {
       out.add("id: " + (isOfAll ? event.position() : event.version()) + "\ndata: ");
     }
     out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
+    out.add(",\"stream_id\":").string(event.stream()); // HydraDB has both spellings
     out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
     out.add(",\"eventType\":").string(event.type());
     out.add(",\"time\":" + event.timeMillis() + ",\"data\":");

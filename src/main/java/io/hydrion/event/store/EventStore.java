@@ -232,6 +232,21 @@ public final class EventStore implements Closeable {
             Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
   }
 
+  /** As {@link #append}, but completes only when the event is synced, whatever the policy. */
+  public CompletableFuture<AppendResult> appendSync(
+      String stream, NewEvent event, long expectedVersion) {
+    return append(stream, event, expectedVersion).thenApplyAsync(this::synced, threads::sync);
+  }
+
+  private AppendResult synced(AppendResult result) {
+    try {
+      writer.sync();
+      return result;
+    } catch (IOException e) {
+      throw new AppendException(AppendException.Reason.FAILED, e);
+    }
+  }
+
   /**
    * Deletes a stream: its events are hidden from readers, and {@link #scavenge} removes them from
    * disk. A later append recreates the stream, and version numbering continues.

@@ -64,7 +64,7 @@ record EventStoreThreads(
 
   /** Waits for all started tasks to finish, except for blocked subscribers. */
   void stop() {
-    for (Executor executor : new Executor[] {syncs, maintenance, acknowledgements}) {
+    for (Executor executor : new Executor[] {acknowledgements, syncs, maintenance}) {
       if (executor instanceof ExecutorService service) {
         service.close();
       }

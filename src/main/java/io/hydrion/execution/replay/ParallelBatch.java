@@ -9,6 +9,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
+import io.hydrion.store.ShardLocks;
 import java.io.IOException;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -51,6 +52,9 @@ public final class ParallelBatch {
   private final Semaphore finished = new Semaphore(0);
   private long shards;
   private int length;
+
+  /** How many locks there were when the batch began. Shards with one lock have one lane. */
+  private int stripes;
 
   /** For a server with at least two I/O threads. */
   ParallelBatch(
@@ -98,7 +102,9 @@ public final class ParallelBatch {
     if (Long.bitCount(needed) != 1) {
       return false;
     }
-    Lane lane = lanes[Long.numberOfTrailingZeros(needed) % lanes.length];
+    ShardLocks locks = context.keyspace().locks();
+    stripes = shards == 0 ? locks.stripes() : stripes;
+    Lane lane = lanes[locks.stripeOf(Long.numberOfTrailingZeros(needed), stripes) % lanes.length];
     lane.input.raw(a, off, len);
     lane.ownShards |= needed;
     shards |= needed;
@@ -123,10 +129,15 @@ public final class ParallelBatch {
    * @throws IllegalStateException if only some of the commands have run
    */
   public void run(Worker owner) {
+    boolean mayShareLocks = stripes != context.keyspace().locks().stripes();
     int pending = 0;
     for (Lane lane : lanes) {
       if (lane.ownShards != 0) {
-        lane.isPending.set(true);
+        if (mayShareLocks) {
+          run(lane);
+        } else {
+          lane.isPending.set(true);
+        }
         pending++;
       }
     }
@@ -156,14 +167,18 @@ public final class ParallelBatch {
   private void runPending() {
     for (Lane lane : lanes) {
       if (lane.isPending.compareAndSet(true, false)) {
-        try {
-          lane.apply();
-        } catch (IOException | RuntimeException | Error e) {
-          lane.failure = e;
-        } finally {
-          finished.release();
-        }
+        run(lane);
       }
+    }
+  }
+
+  private void run(Lane lane) {
+    try {
+      lane.apply();
+    } catch (IOException | RuntimeException | Error e) {
+      lane.failure = e;
+    } finally {
+      finished.release();
     }
   }
 

@@ -1,10 +1,13 @@
 package io.hydrion.persistence.aof;
 
+import static io.hydrion.config.Directives.AOF_DISABLE_AUTO_GC;
+
 import io.hydrion.persistence.aof.AofManifest.Part;
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.SnapshotWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -40,10 +43,10 @@ public final class AofDirectory extends LogDirectory {
     current = files.path(files.named());
   }
 
-  /** Keeps the files that a rewrite replaces ({@code aof-disable-auto-gc}). */
-  public void keepHistory(boolean isKept) {
-    keepsHistory = isKept;
-    if (!isKept) {
+  @Override
+  public void configure(SettingsView settings) {
+    keepsHistory = settings.text(AOF_DISABLE_AUTO_GC.name()).equals("yes");
+    if (!keepsHistory) {
       clean();
     }
   }
@@ -121,21 +124,6 @@ public final class AofDirectory extends LogDirectory {
   // ---- the format of records
 
   @Override
-  public int recordHead() {
-    return 0;
-  }
-
-  @Override
-  public int recordSum(byte[] a, int off, int len) {
-    return 0;
-  }
-
-  @Override
-  public void putRecordHead(byte[] to, int at, int len, int sum) {
-    throw new AssertionError("there is none");
-  }
-
-  @Override
   public int batchHead() {
     return TIMESTAMP_MAX + (hasSums ? AofReader.MARK_LENGTH : 0);
   }
@@ -175,11 +163,6 @@ public final class AofDirectory extends LogDirectory {
     return true;
   }
 
-  @Override
-  public byte[] syncMark(long synced, long at) {
-    return Bytes.EMPTY;
-  }
-
   // ---- files
 
   @Override
@@ -191,16 +174,6 @@ public final class AofDirectory extends LogDirectory {
     } finally {
       lock.unlock();
     }
-  }
-
-  @Override
-  public long position() {
-    return 0;
-  }
-
-  @Override
-  public boolean isFull(long fileSize) {
-    return false;
   }
 
   @Override

@@ -1,11 +1,8 @@
 package io.hydrion.persistence.lifecycle;
 
-import static io.hydrion.config.Directives.AOF_CHECKSUMS;
 import static io.hydrion.config.Directives.AOF_DISABLE_AUTO_GC;
 import static io.hydrion.config.Directives.AOF_LOAD_TRUNCATED;
 import static io.hydrion.config.Directives.AOF_TIMESTAMP_ENABLED;
-import static io.hydrion.config.Directives.APPENDDIRNAME;
-import static io.hydrion.config.Directives.APPENDFILENAME;
 import static io.hydrion.config.Directives.APPENDFSYNC;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.DIR;
@@ -13,7 +10,6 @@ import static io.hydrion.config.Directives.LOG_FORMAT;
 import static io.hydrion.config.Directives.NO_APPENDFSYNC_ON_REWRITE;
 import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.WAL_CHECKPOINTS;
-import static io.hydrion.config.Directives.WAL_DIRNAME;
 import static io.hydrion.config.Directives.WAL_LOAD_DAMAGED;
 
 import io.hydrion.config.Settings;
@@ -30,8 +26,8 @@ import io.hydrion.persistence.log.LogDirectory.LoadSummary;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogRewrite;
 import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.persistence.log.PersistenceBackend;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
-import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
@@ -39,7 +35,6 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -76,6 +71,7 @@ public final class AppendLogService implements AutoCloseable {
   private final Settings settings;
   private final SnapshotService snapshots;
   private final Disk disk;
+  private final PersistenceBackend backend;
   private final DirectoryLock directoryLock;
   private final LogFailureReporter report;
 
@@ -115,6 +111,7 @@ public final class AppendLogService implements AutoCloseable {
     journal = context.journal();
     this.disk = disk;
     settings = context.settings();
+    backend = PersistenceBackends.chosen(settings);
     directoryLock = new DirectoryLock(settings, disk);
     report = new LogFailureReporter(context.clock());
     aofRewriter =
@@ -235,7 +232,7 @@ public final class AppendLogService implements AutoCloseable {
       rdbSaver.load();
       return;
     }
-    LogDirectory directory = directory(isWal());
+    LogDirectory directory = directory();
     createDirectory();
     if (directory.exists()) {
       wanted = true;
@@ -243,7 +240,7 @@ public final class AppendLogService implements AutoCloseable {
       if (wanted && !isPending()) { // nobody has turned it off while it was loaded
         resumeLoaded(directory);
       }
-    } else if (directory(!isWal()).exists()) {
+    } else if (hasOtherLog()) {
       throw new IOException(
           "There is an append log, but not in the format that log-format demands ("
               + settings.get(LOG_FORMAT)
@@ -259,7 +256,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private void createDirectory() throws IOException {
-    String name = settings.get(isWal() ? WAL_DIRNAME : APPENDDIRNAME);
+    String name = backend.directoryName(settings);
     try {
       disk.createDirectory(settings.resolve(name));
     } catch (IOException e) {
@@ -289,7 +286,7 @@ public final class AppendLogService implements AutoCloseable {
     try {
       resume(directory);
     } catch (IOException e) {
-      AppendLog failed = new AppendLog(directory(isWal()), context.clock(), policy());
+      AppendLog failed = new AppendLog(directory(), context.clock(), policy());
       failed.prepareAfter(e);
       use(failed, true);
     }
@@ -304,7 +301,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Creates a log that the next rewrite starts. */
   private void prepare() throws IOException {
-    AppendLog next = new AppendLog(directory(isWal()), context.clock(), policy());
+    AppendLog next = new AppendLog(directory(), context.clock(), policy());
     next.prepare(endPosition);
     pending = next;
   }
@@ -453,7 +450,7 @@ public final class AppendLogService implements AutoCloseable {
       if (aofRewriter.isRunning() || (current != null && !current.sync())) {
         return false;
       }
-      LogDirectory directory = directory(isWal());
+      LogDirectory directory = directory();
       loading.clear();
       if (directory.exists()) {
         load(directory);
@@ -499,11 +496,7 @@ public final class AppendLogService implements AutoCloseable {
     AppendLog current = log();
     if (current != null) {
       current.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
-      switch (current.directory()) {
-        case AofDirectory aof -> aof.keepHistory(settings.get(AOF_DISABLE_AUTO_GC));
-        case WalDirectory wal -> wal.keep(settings.get(WAL_CHECKPOINTS));
-        default -> throw new IllegalStateException("unknown format");
-      }
+      current.directory().configure(settings);
     }
   }
 
@@ -555,24 +548,25 @@ public final class AppendLogService implements AutoCloseable {
     return null;
   }
 
-  private boolean isWal() {
-    return settings.get(LOG_FORMAT).equals("wal");
+  private LogDirectory directory() {
+    return backend.directory(disk, settings);
   }
 
-  private LogDirectory directory(boolean isWal) {
-    if (isWal) {
-      Path path = settings.resolve(settings.get(WAL_DIRNAME));
-      return new WalDirectory(disk, path, settings.get(WAL_CHECKPOINTS));
+  /** The logs of the backends that are not used. */
+  private List<LogDirectory> otherDirectories() {
+    return PersistenceBackends.ALL.stream()
+        .filter(other -> !other.equals(backend))
+        .map(other -> other.directory(disk, settings))
+        .toList();
+  }
+
+  private boolean hasOtherLog() throws IOException {
+    for (LogDirectory other : otherDirectories()) {
+      if (other.exists()) {
+        return true;
+      }
     }
-    AofDirectory aof =
-        new AofDirectory(
-            disk,
-            settings.get(DIR),
-            settings.get(APPENDDIRNAME),
-            settings.get(APPENDFILENAME),
-            settings.get(AOF_CHECKSUMS));
-    aof.keepHistory(settings.get(AOF_DISABLE_AUTO_GC));
-    return aof;
+    return false;
   }
 
   private FsyncPolicy policy() {
@@ -592,22 +586,22 @@ public final class AppendLogService implements AutoCloseable {
    * too, since a later start may load it. The caller has the right to make a snapshot.
    */
   void purge() throws IOException {
-    LogDirectory other = directory(!isWal());
-    if (other.exists()) {
+    if (hasOtherLog()) {
       throw new IOException("there is an append log in another format than log-format; remove it");
     }
-    LogDirectory own = directory(isWal());
+    LogDirectory own = directory();
     if (!wanted && !hasWritten && own.exists()) { // it may be the only copy of other data
       throw new IOException("there is an append log that this server has not loaded; remove it");
     } else if (wanted || own.exists()) {
       lockDirectory();
       aofRewriter.purge();
-    } else if (!disk.list(settings.resolve(settings.get(isWal() ? WAL_DIRNAME : APPENDDIRNAME)))
-        .isEmpty()) {
+    } else if (!disk.list(settings.resolve(backend.directoryName(settings))).isEmpty()) {
       lockDirectory();
       own.purge(); // of a log that never had its snapshot
     }
-    other.purge();
+    for (LogDirectory other : otherDirectories()) {
+      other.purge();
+    }
   }
 
   // ---- around a rewrite

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.log;
 
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -7,7 +9,11 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The files of an append log and the form of the records in them. {@link #load} reads it back; then
- * an {@link AppendLog} continues it.
+ * an {@code AppendLog} continues it. A {@link PersistenceBackend} has a subclass of this.
+ *
+ * <p>Only the abstract methods are needed. Then each write to a file that {@link #resume} or {@link
+ * #begin} has returned consists of whole records, which are commands in RESP. After a crash, the
+ * log must load a prefix of these writes that includes all that were synced.
  *
  * <p>Any thread may use the methods for the format of records. Only one thread at a time changes
  * the files, under the directory's own lock.
@@ -25,6 +31,9 @@ public abstract class LogDirectory {
     this.current = current;
     this.disk = disk;
   }
+
+  /** Applies settings that have changed while the log is open. */
+  public void configure(SettingsView settings) {}
 
   /** Whether there is something to load; a single file of older versions counts. */
   public abstract boolean exists() throws IOException;
@@ -55,7 +64,7 @@ public abstract class LogDirectory {
    *
    * @param cutTruncated whether a torn end is cut off ({@code aof-load-truncated}) instead of
    *     refused
-   * @param force whether to load what precedes damaged records (wal only)
+   * @param force whether to load what precedes damaged records ({@code wal-load-damaged})
    * @param until the latest permitted timestamp, in s since the epoch; a log that continues after
    *     it is refused (AOF only)
    */
@@ -79,15 +88,21 @@ public abstract class LogDirectory {
   // ---- the format of records
 
   /** The length of the header of each record. */
-  public abstract int recordHead();
+  public int recordHead() {
+    return 0;
+  }
 
   /** The checksum of a record for its header; computed before any lock is taken. */
-  public abstract int recordSum(byte[] a, int off, int len);
+  public int recordSum(byte[] a, int off, int len) {
+    return 0;
+  }
 
-  public abstract void putRecordHead(byte[] to, int at, int len, int sum);
+  public void putRecordHead(byte[] to, int at, int len, int sum) {}
 
   /** The maximum length of a batch's header. */
-  public abstract int batchHead();
+  public int batchHead() {
+    return 0;
+  }
 
   /**
    * Writes the header of a batch before its records.
@@ -96,19 +111,27 @@ public abstract class LogDirectory {
    * @param second the timestamp, in s since the epoch; 0: none
    * @return where the bytes to be written begin
    */
-  public abstract int putBatchHead(byte[] a, int from, int to, long syncedSize, long second);
+  public int putBatchHead(byte[] a, int from, int to, long syncedSize, long second) {
+    return from;
+  }
 
   /** Whether a record is atomic without MULTI and EXEC in it. */
-  public abstract boolean keepsRecordsWhole();
+  public boolean keepsRecordsWhole() {
+    return true;
+  }
 
   /**
    * Padding for the end of the file, so that later writes do not change the file's length. Empty if
    * the format has none.
    */
-  public abstract byte[] padding(int bytes);
+  public byte[] padding(int bytes) {
+    return Bytes.EMPTY;
+  }
 
   /** How many bytes after a batch {@link #putPaddingHead} may need. */
-  public abstract int paddingHead();
+  public int paddingHead() {
+    return 0;
+  }
 
   /**
    * Writes a new header for the remaining padding after a batch.
@@ -116,16 +139,22 @@ public abstract class LogDirectory {
    * @param bytes how much padding is left
    * @return the length of the header; -1 when too little padding is left
    */
-  public abstract int putPaddingHead(byte[] a, int at, long bytes);
+  public int putPaddingHead(byte[] a, int at, long bytes) {
+    return 0;
+  }
 
   /** Whether a batch may start with a timestamp. */
-  public abstract boolean hasTimestamps();
+  public boolean hasTimestamps() {
+    return false;
+  }
 
   /**
    * A mark to append after a sync, which tells the next start that earlier bytes were synced: if
    * damaged, they were not torn by a crash. Empty if batch headers contain this.
    */
-  public abstract byte[] syncMark(long synced, long at);
+  public byte[] syncMark(long synced, long at) {
+    return Bytes.EMPTY;
+  }
 
   // ---- files
 
@@ -133,7 +162,9 @@ public abstract class LogDirectory {
   public abstract void open() throws IOException;
 
   /** The end position after loading; after {@link #open}, one beyond it. */
-  public abstract long position();
+  public long position() {
+    return 0;
+  }
 
   /** Opens the last file of the log, or creates the first one. */
   public abstract Disk.Output resume(SnapshotWriter empty) throws IOException;
@@ -144,7 +175,9 @@ public abstract class LogDirectory {
   }
 
   /** Whether a file is so long that another should follow. */
-  public abstract boolean isFull(long fileSize);
+  public boolean isFull(long fileSize) {
+    return false;
+  }
 
   /**
    * Opens the next file; the previous one is complete and synced, and the caller closes it.

@@ -1,9 +1,12 @@
 package io.hydrion.persistence.wal;
 
+import static io.hydrion.config.Directives.WAL_CHECKPOINTS;
+
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.SnapshotWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -59,8 +62,9 @@ public final class WalDirectory extends LogDirectory {
   }
 
   /** Changes how many checkpoints are kept, from the next one on. */
-  public void keep(int checkpointsKept) {
-    keep = Math.max(1, checkpointsKept);
+  @Override
+  public void configure(SettingsView settings) {
+    keep = Math.max(1, Integer.parseInt(settings.text(WAL_CHECKPOINTS.name())));
   }
 
   @Override
@@ -121,38 +125,13 @@ public final class WalDirectory extends LogDirectory {
   }
 
   @Override
-  public int batchHead() {
-    return 0;
-  }
-
-  @Override
-  public int putBatchHead(byte[] a, int from, int to, long syncedSize, long second) {
-    return from;
-  }
-
-  @Override
-  public boolean keepsRecordsWhole() {
-    return true;
-  }
-
-  @Override
   public byte[] padding(int bytes) {
     return new byte[bytes];
   }
 
   @Override
-  public int paddingHead() {
-    return 0;
-  }
-
-  @Override
   public int putPaddingHead(byte[] a, int at, long bytes) {
     return bytes < 0 ? -1 : 0;
-  }
-
-  @Override
-  public boolean hasTimestamps() {
-    return false;
   }
 
   @Override

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.util.Bytes;
+import io.vertx.core.json.JsonObject;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -59,6 +61,19 @@ class HydraDbHttpTest {
   }
 
   @Test
+  void quickStart_needsNoEventId_andLinesNameTheStreamInSnakeCase() {
+    String body = "{\"data\": \"aGk=\", \"expected_version\": 0}";
+    assertThat(http.post("/streams/user-123", body, "content-type", "application/json"))
+        .isEqualTo("201 {\"position\":0,\"version\":0}");
+    for (String path : List.of("/streams/user-123", "/all")) {
+      assertThat(new JsonObject(lines(path).getFirst()).getMap())
+          .containsAllEntriesOf(
+              Map.of("position", 0, "stream_id", "user-123", "version", 0, "data", "aGk="));
+    }
+    assertThat(http.get("/health")).startsWith("200 ");
+  }
+
+  @Test
   void append_badJson_isRefused() {
     assertThat(append("a", "\"eventId\":")).startsWith("400 {\"error\":\"ERR invalid JSON");
     assertThat(http.post("/streams/a", "[]")).startsWith("400 ");
@@ -93,10 +108,12 @@ class HydraDbHttpTest {
     append("c", "\"eventId\":\"2\"");
     append("a%2Fb", "\"eventId\":\"3\"");
     String first =
-        "{\"position\":0,\"streamId\":\"a/b\",\"version\":0,\"eventId\":\"1\",\"eventType\":\"t\","
+        "{\"position\":0,\"streamId\":\"a/b\",\"stream_id\":\"a/b\","
+            + "\"version\":0,\"eventId\":\"1\",\"eventType\":\"t\","
             + "\"data\":\"aGk=\"}";
     String last =
-        "{\"position\":2,\"streamId\":\"a/b\",\"version\":1,\"eventId\":\"3\",\"eventType\":\"\","
+        "{\"position\":2,\"streamId\":\"a/b\",\"stream_id\":\"a/b\","
+            + "\"version\":1,\"eventId\":\"3\",\"eventType\":\"\","
             + "\"data\":\"\"}";
     assertThat(lines("/streams/a%2Fb")).containsExactly(first, last);
     assertThat(lines("/streams/a%2Fb?from=1")).containsExactly(last);

@@ -46,4 +46,18 @@ class BankAccountTest {
             """);
     assertThat(run("withdraw", "nobody", "1")).contains("there is no account nobody");
   }
+
+  @Test
+  void bankAccount_keepsOwnersAndDescriptions() throws IOException {
+    assertThat(run("open", "acc-001", "Alice")).isEmpty();
+    assertThat(run("deposit", "acc-001", "100", "Opening deposit")).isEmpty();
+    assertThat(run("withdraw", "acc-001", "30", "ATM withdrawal")).isEmpty();
+    assertThat(run("history", "acc-001"))
+        .isEqualTo(
+            """
+            acc-001 opened +0 Alice
+            acc-001 deposited +100 Opening deposit
+            acc-001 withdrawn -30 ATM withdrawal
+            """);
+  }
 }

@@ -428,6 +428,20 @@ class HydraDbTest {
   }
 
   @Test
+  void durability_appendSync_syncsAtOnce_alsoADuplicate() throws IOException {
+    test.store.close();
+    test.open(SyncPolicy.everySecond());
+    int[] syncs = new int[1];
+    test.disk.beforeSync(() -> syncs[0]++);
+    test.done(test.store.appendSync("a", TestStore.event("1", ""), 0));
+    assertThat(syncs[0]).isEqualTo(1);
+    test.append("a", "2");
+    assertThat(test.done(test.store.appendSync("a", TestStore.event("2", ""), 0)).isDuplicate())
+        .isTrue();
+    assertThat(syncs[0]).isEqualTo(2);
+  }
+
+  @Test
   void durability_everySecond_syncsThen() throws IOException {
     test.store.close();
     test.open(SyncPolicy.everySecond());

@@ -27,7 +27,7 @@ class EvictionTest {
   private final ManualClock clock = new ManualClock();
   private final Engine engine =
       new Engine(
-          new Settings(Config.builder().set("shards", "1").build()),
+          new Settings(Config.builder().set("shards-max", "1").build()),
           Commands::all,
           Map.of(),
           clock,

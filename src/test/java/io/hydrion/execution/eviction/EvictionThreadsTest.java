@@ -44,7 +44,7 @@ class EvictionThreadsTest {
         Config.builder()
             .maxmemory(MAXMEMORY)
             .set("maxmemory-policy", policy)
-            .set("shards", "8")
+            .set("shards-max", "8")
             .build();
     try (Engine engine =
         new Engine(

@@ -451,6 +451,12 @@ class DurabilityTest {
   }
 
   @Test
+  void unknownFormat_isAnErrorThatListsTheKnownOnes() {
+    assertThatThrownBy(() -> start(new FileDisk(), "log-format", "zip"))
+        .hasMessage("unknown log-format 'zip'; known are: aof, wal");
+  }
+
+  @Test
   void blockedClient_servedByAnother_isToldWhenTheLogHasIt() throws Exception {
     SimulatedDisk disk = new SimulatedDisk(new Random(SEED));
     try (Hydrion server = start(disk, "appendfsync", "always");

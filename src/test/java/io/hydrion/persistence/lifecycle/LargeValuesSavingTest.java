@@ -47,11 +47,11 @@ class LargeValuesSavingTest {
   void snapshot_ofLargeValuesThatChange_hasThemAsTheyWere() {
     try (Hydrion server =
             TestServers.start(
-                KeptServers.config(directory, "shards", "2"),
+                KeptServers.config(directory, "shards-max", "2"),
                 Clock.system(),
                 new SplittableRandom(1),
                 disk);
-        Hydrion control = Hydrion.start(KeptServers.config(other, "shards", "1"))) {
+        Hydrion control = Hydrion.start(KeptServers.config(other, "shards-max", "1"))) {
       Both both = new Both(server.client(), control.client());
       for (int round = 0; round < ROUNDS; round++) {
         fill(both);

@@ -57,7 +57,7 @@ class SavingTest {
     System.out.println("SavingTest seed " + seed);
     SplittableRandom random = new SplittableRandom(seed);
     RandomCommands commands = new RandomCommands(random.split(), true);
-    try (Hydrion server = start("shards", "2");
+    try (Hydrion server = start("shards-max", "2");
         RawSocket changer = new RawSocket(server.port())) {
       HydrionClient client = server.client();
       for (int round = 0; round < ROUNDS; round++) {
@@ -223,7 +223,7 @@ class SavingTest {
 
   @Test
   void fields_thatExpireMeanwhile_areInTheFile() {
-    try (Hydrion server = start("shards", "1")) {
+    try (Hydrion server = start("shards-max", "1")) {
       HydrionClient client = server.client();
       run(client, "HSET", "read", "a", "1", "b", "2", "c", "3");
       run(client, "HSET", "swept", "a", "1", "b", "2", "c", "3");

@@ -1,0 +1,50 @@
+package io.hydrion.execution.dispatch;
+
+import static io.hydrion.config.Directives.SHARDS;
+import static io.hydrion.config.Directives.SHARDS_MAX;
+
+import io.hydrion.config.Settings;
+import io.hydrion.store.Keyspace;
+
+/**
+ * How the keyspace is divided: {@code shards-max} is the number of its shards, which is fixed, and
+ * {@code shards} that of the lock stripes that they form (decision 126).
+ */
+public final class Stripes {
+  private Stripes() {}
+
+  /** How many shards a new keyspace has. */
+  public static int shardCount(Settings settings) {
+    int most = settings.get(SHARDS_MAX);
+    return rounded(most > 0 ? most : Math.max(settings.get(SHARDS), enough(settings)));
+  }
+
+  /** So many that threads rarely contend: at least 16, and 8 per thread. */
+  private static int enough(Settings settings) {
+    return rounded(Math.max(16, settings.ioThreads() * 8));
+  }
+
+  private static int rounded(int count) {
+    return Math.min(Keyspace.SHARDS_MAX, Integer.highestOneBit(count * 2 - 1));
+  }
+
+  /** Gives a keyspace as many stripes as the settings demand, now and after each change. */
+  public static void follow(Settings settings, Keyspace keyspace) {
+    restripe(settings, keyspace);
+    int most = keyspace.shardCount();
+    settings.onChange(
+        SHARDS,
+        changed -> {
+          if (Math.min(changed.get(SHARDS), Keyspace.SHARDS_MAX) > most) {
+            return "at most " + most + ", unless the server is started with a higher shards-max";
+          }
+          restripe(changed, keyspace);
+          return null;
+        });
+  }
+
+  private static void restripe(Settings settings, Keyspace keyspace) {
+    int wanted = settings.get(SHARDS) > 0 ? settings.get(SHARDS) : enough(settings);
+    keyspace.locks().restripe(Math.min(wanted, keyspace.shardCount()));
+  }
+}

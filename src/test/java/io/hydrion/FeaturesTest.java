@@ -1,0 +1,50 @@
+package io.hydrion;
+
+import static java.util.stream.Collectors.groupingBy;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** docs/features.md names a test for each feature. */
+class FeaturesTest {
+  /** A table's row, without its head; the group is the last cell. */
+  private static final Pattern ROW = Pattern.compile("(?m)^\\| (?!feature \\|).*\\| (.*) \\|$");
+
+  private static final Pattern TEST = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
+
+  @Test
+  void eachFeature_namesTestsThatExist() throws IOException {
+    Map<String, List<Path>> sources;
+    try (Stream<Path> own = Files.walk(Path.of("src/test/java"));
+        Stream<Path> examples = Files.walk(Path.of("examples"))) {
+      sources = Stream.concat(own, examples).collect(groupingBy(path -> "" + path.getFileName()));
+    }
+    List<String> cells =
+        ROW.matcher(Files.readString(Path.of("docs/features.md")))
+            .results()
+            .flatMap(row -> Stream.of(row.group(1).split(", ")))
+            .toList();
+    List<String> missing = new ArrayList<>();
+    for (String cell : cells) {
+      var test = TEST.matcher(cell);
+      List<Path> files = test.matches() ? sources.get(test.group(1) + ".java") : null;
+      if (files == null || (test.group(2) != null && !hasTest(files.getFirst(), test.group(2)))) {
+        missing.add(cell);
+      }
+    }
+    assertThat(cells).isNotEmpty();
+    assertThat(missing).isEmpty();
+  }
+
+  private static boolean hasTest(Path source, String method) throws IOException {
+    return Files.readString(source).contains(" void " + method + "(");
+  }
+}
