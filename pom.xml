@@ -1075,6 +1075,8 @@
                     <include>io/hydrion/persistence/log/LogSink.java</include>
                     <include>io/hydrion/persistence/log/LogDamageException.java</include>
                     <include>io/hydrion/persistence/log/SnapshotWriter.java</include>
+                    <include>io/hydrion/store/policy/EvictionPolicy.java</include>
+                    <include>io/hydrion/store/tier/StorageEngine.java</include>
                     <include>io/hydrion/util/io/Disk.java</include>
                     <include>io/hydrion/time/Clock.java</include>
                     <include>io/hydrion/event/*.java</include>

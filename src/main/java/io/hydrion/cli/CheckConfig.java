@@ -1,9 +1,11 @@
 package io.hydrion.cli;
 
+import static io.hydrion.config.Directives.LOG_FORMAT;
+
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.DryRun;
 import io.hydrion.engine.Exposure;
-import io.hydrion.persistence.lifecycle.PersistenceBackends;
+import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -38,7 +40,7 @@ final class CheckConfig extends Tool {
   int run() {
     try {
       DryRun config = DryRun.load(Path.of(file), environment);
-      PersistenceBackends.chosen(config.settings());
+      PersistenceBackends.named(config.settings().get(LOG_FORMAT), LOG_FORMAT::error);
       Exposure exposure = Exposure.of(config.settings());
       out.print(file + " is valid.\n");
       print("Listens", exposure.listeners());

@@ -13,8 +13,8 @@ import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
-import io.hydrion.persistence.lifecycle.PersistenceBackends;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
+import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
@@ -195,8 +195,7 @@ final class DataEncryption {
         List.of(settings.get(DBFILENAME), settings.get(APPENDFILENAME), Replication.BACKLOG_FILE)) {
       files.add(settings.resolve(name));
     }
-    List<String> directories = new ArrayList<>();
-    PersistenceBackends.ALL.forEach(backend -> directories.add(backend.directoryName(settings)));
+    List<String> directories = new ArrayList<>(PersistenceBackends.directoryNames(settings));
     directories.add(SetAsideFiles.DIRECTORY);
     directories.addAll(EventService.directoryNames(settings));
     if (settings.get(CLUSTER_ENABLED)) {

@@ -1,6 +1,5 @@
 package io.hydrion.execution.tier;
 
-import static io.hydrion.config.Directives.APPENDDIRNAME;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
@@ -8,10 +7,10 @@ import static io.hydrion.config.Directives.LOG_FORMAT;
 import static io.hydrion.config.Directives.STORAGE_ENGINE;
 import static io.hydrion.config.Directives.TIER_DIRNAME;
 import static io.hydrion.config.Directives.TIER_MEMORY;
-import static io.hydrion.config.Directives.WAL_DIRNAME;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.StoreOptions;
+import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.persistence.rdb.RdbSerializer;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Keyspace;
@@ -125,9 +124,11 @@ public final class TierDirectory implements AutoCloseable {
     StringBuilder text = new StringBuilder();
     text.append(List.of(FORMAT, Version.text(), keyspace.seed(), keyspace.shardCount()));
     Stream.of(STORAGE_ENGINE, APPENDONLY, LOG_FORMAT).map(settings::text).forEach(text::append);
-    for (var name : List.of(DBFILENAME, APPENDDIRNAME, WAL_DIRNAME, ENCRYPTION_KEY_FILE)) {
-      Path root = settings.resolve(settings.get(name));
-      if (!settings.get(name).isEmpty() && Files.exists(root)) {
+    List<String> names = new ArrayList<>(PersistenceBackends.directoryNames(settings));
+    names.addAll(List.of(settings.get(DBFILENAME), settings.get(ENCRYPTION_KEY_FILE)));
+    for (String name : names) {
+      Path root = settings.resolve(name);
+      if (!name.isEmpty() && Files.exists(root)) {
         try (Stream<Path> files = Files.walk(root.toRealPath())) {
           for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
             text.append(

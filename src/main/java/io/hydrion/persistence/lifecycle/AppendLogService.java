@@ -27,6 +27,7 @@ import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogRewrite;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.persistence.log.PersistenceBackend;
+import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
@@ -111,7 +112,7 @@ public final class AppendLogService implements AutoCloseable {
     journal = context.journal();
     this.disk = disk;
     settings = context.settings();
-    backend = PersistenceBackends.chosen(settings);
+    backend = PersistenceBackends.named(settings.get(LOG_FORMAT), LOG_FORMAT::error);
     directoryLock = new DirectoryLock(settings, disk);
     report = new LogFailureReporter(context.clock());
     aofRewriter =

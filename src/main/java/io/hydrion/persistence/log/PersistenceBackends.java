@@ -1,11 +1,9 @@
-package io.hydrion.persistence.lifecycle;
+package io.hydrion.persistence.log;
 
-import static io.hydrion.config.Directives.LOG_FORMAT;
-
-import io.hydrion.config.Settings;
-import io.hydrion.persistence.log.PersistenceBackend;
+import io.hydrion.util.SettingsView;
 import java.util.List;
 import java.util.ServiceLoader;
+import java.util.function.Function;
 
 /** The backends on Hydrion's class path. */
 public final class PersistenceBackends {
@@ -17,19 +15,23 @@ public final class PersistenceBackends {
 
   private PersistenceBackends() {}
 
+  /** The folders in which they keep their files. */
+  public static List<String> directoryNames(SettingsView settings) {
+    return ALL.stream().map(backend -> backend.directoryName(settings)).toList();
+  }
+
   /**
-   * The backend that {@code log-format} names.
+   * The backend with this name.
    *
-   * @throws io.hydrion.config.ConfigException when there is none
+   * @param error makes what is thrown when there is none
    */
-  public static PersistenceBackend chosen(Settings settings) {
-    String name = settings.get(LOG_FORMAT);
+  public static PersistenceBackend named(String name, Function<String, RuntimeException> error) {
     for (PersistenceBackend backend : ALL) {
       if (backend.name().equalsIgnoreCase(name)) {
         return backend;
       }
     }
     String known = String.join(", ", ALL.stream().map(PersistenceBackend::name).toList());
-    throw LOG_FORMAT.error("unknown log-format '" + name + "'; known are: " + known);
+    throw error.apply("unknown log-format '" + name + "'; known are: " + known);
   }
 }
