@@ -8,13 +8,13 @@ import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
 import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
-import static io.hydrion.config.Directives.WAL_DIRNAME;
 
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
+import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
@@ -195,9 +195,7 @@ final class DataEncryption {
         List.of(settings.get(DBFILENAME), settings.get(APPENDFILENAME), Replication.BACKLOG_FILE)) {
       files.add(settings.resolve(name));
     }
-    List<String> directories = new ArrayList<>();
-    directories.add(settings.get(APPENDDIRNAME));
-    directories.add(settings.get(WAL_DIRNAME));
+    List<String> directories = new ArrayList<>(PersistenceBackends.directoryNames(settings));
     directories.add(SetAsideFiles.DIRECTORY);
     directories.addAll(EventService.directoryNames(settings));
     if (settings.get(CLUSTER_ENABLED)) {
