@@ -186,9 +186,9 @@ class Server:
         self.stop()
 
 
-def commands():
+def commands(redis="redis-server"):
     """The commands that start Redis and Hydrion in the foreground, as lists."""
-    redis = shlex.split(os.environ.get("REDIS_CMD", "redis-server"))
+    redis = shlex.split(os.environ.get("REDIS_CMD", redis))
     hydrion = shlex.split(os.environ.get("HYDRION_CMD", f"{ROOT}/hydrion server"))
     for command in (redis, hydrion):
         if not shutil.which(command[0]):

@@ -30,6 +30,7 @@ import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.tier.TierException;
@@ -109,7 +110,7 @@ public final class Database implements AggregateValue.Owner {
   public boolean read(Entry entry) {
     boolean found = lookUp(entry, flags.expiresKeys());
     if (found) {
-      hit();
+      hit(entry);
       used(entry);
       decompress(entry);
     } else {
@@ -122,7 +123,7 @@ public final class Database implements AggregateValue.Owner {
   public boolean readQuietly(Entry entry) {
     boolean found = peek(entry);
     if (found) {
-      hit();
+      hit(entry);
     } else {
       miss(entry);
     }
@@ -140,9 +141,34 @@ public final class Database implements AggregateValue.Owner {
     return found;
   }
 
-  private void hit() {
+  private void hit(Entry entry) {
     worker.stats().keyspaceHits++;
     count(NamedStore.Count.HITS);
+    sample(entry, true, true);
+  }
+
+  /** Shows a read or a change of a key to its store's estimate of the hit rate. */
+  private void sample(Entry entry, boolean isRead, boolean exists) {
+    MissRatioCurve curve = curve();
+    if (curve != null && curve.follows(entry.hash())) {
+      long bytes = exists ? partition(entry).bytesOf(entry) : 0;
+      long expireAt = exists ? entry.expireAt() : Partition.NEVER;
+      if (isRead) {
+        curve.read(entry.hash(), bytes, expireAt, worker.nowMillis());
+      } else {
+        curve.changed(entry.hash(), bytes, expireAt, worker.nowMillis());
+      }
+    }
+  }
+
+  private @Nullable MissRatioCurve curve() {
+    NamedStore store = stores.of(index);
+    return store == null ? null : store.curve();
+  }
+
+  /** Notes the deletion of a key that does not exist: with more memory, it might. */
+  public void deleteMissing(Entry entry) {
+    sample(entry, false, false);
   }
 
   private void count(NamedStore.Count what) {
@@ -154,6 +180,7 @@ public final class Database implements AggregateValue.Owner {
 
   private void miss(Entry entry) {
     count(NamedStore.Count.MISSES);
+    sample(entry, true, false);
     worker.stats().keyspaceMisses++;
     notifyEvent(entry, KeyspaceEvents.KEY_MISS, "keymiss");
   }
@@ -363,10 +390,15 @@ public final class Database implements AggregateValue.Owner {
     int access = isNew ? added(entry) : entry.access();
     long at = expireAt;
     NamedStore store = stores.of(index);
-    if (store != null && type == ValueType.STRING && !store.canHold(length) && !request.isReplaying()) { // as by SETRANGE
+    if (store != null
+        && type == ValueType.STRING
+        && !store.canHold(length)
+        && !request.isReplaying()) { // as by SETRANGE
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(Errors.OUT_OF_MEMORY);
-    } else if (store != null && isNew && expireAt == Partition.NEVER) { // saves a copy of the record
+    } else if (store != null
+        && isNew
+        && expireAt == Partition.NEVER) { // saves a copy of the record
       at = worker.storeRules().defaultExpiry(request, store);
       written(entry);
     }
@@ -777,6 +809,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void written(Entry entry) {
+    sample(entry, false, entry.exists());
     NamedStore store = stores.of(index);
     if (store != null && request.command() != CommandDefinition.NONE) {
       worker.storeRules().written(store, entry);
@@ -784,6 +817,9 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void signal(Entry entry, Change change, int eventClass, String event) {
+    if (change == Change.DELETE || change == Change.EXPIRY) {
+      sample(entry, false, false);
+    }
     if (flags.isObserved()) {
       listeners.keyChanged(index, entry, change);
       notifyEvent(entry, eventClass, event);
@@ -828,6 +864,10 @@ public final class Database implements AggregateValue.Owner {
    * @param lazily whether Redis would free them in the background
    */
   public void flush(boolean lazily) {
+    MissRatioCurve curve = curve();
+    if (curve != null) {
+      curve.flushed();
+    }
     keyspace.markIncomplete();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(index);

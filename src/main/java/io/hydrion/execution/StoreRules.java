@@ -14,6 +14,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteKey;
 import java.util.ArrayList;
@@ -335,6 +336,10 @@ public final class StoreRules {
             expire(key, partition, defaultExpiry(request, store));
           }
           ColdRecord.compress(partition, entry, store.options().compression());
+          if (store.curve() instanceof MissRatioCurve curve && curve.follows(entry.hash())) {
+            long bytes = partition.bytesOf(entry);
+            curve.changed(entry.hash(), bytes, entry.expireAt(), worker.nowMillis());
+          }
         } catch (StoreFullException full) {
           // The command has succeeded. The key stays as it is until its next write.
         }

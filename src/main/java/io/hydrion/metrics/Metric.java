@@ -195,6 +195,7 @@ public enum Metric {
   DB_KEYS_EXPIRING(GAUGE, "Keys with an expiry"),
   DB_AVG_TTL_SECONDS(GAUGE, "Their average time to live, sampled"),
   STORES(GAUGE, "Named stores, including those without series"),
+  STORE_ESTIMATED_HIT_RATIO(GAUGE, "The share of reads that would hit with scale times the limit"),
   STORE_INFO(GAUGE, "The settings of a store, in labels"),
   COMMANDS_TOTAL(COUNTER, "Calls of a command"),
   COMMANDS_DURATION_SECONDS_TOTAL(COUNTER, "Time in a command"),

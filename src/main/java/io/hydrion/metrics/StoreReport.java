@@ -5,6 +5,7 @@ import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
+import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import java.util.ArrayList;
@@ -27,6 +28,9 @@ public final class StoreReport {
 
   /** How the fields begin that are the same for all stores. */
   private static final String TIER = "tier_";
+
+  /** How the fields begin that end with a multiple of the limit, and an x. */
+  private static final String ESTIMATE = "estimated_hit_ratio_";
 
   private static final Pattern NUMBER = Pattern.compile("\\d+(\\.\\d+)?");
   private static final Set<String> COUNTERS =
@@ -55,10 +59,13 @@ public final class StoreReport {
             (field, value) -> {
               String help = field + " of STORE.INFO";
               boolean isShared = field.startsWith(TIER);
-              String metric = (isShared ? "" : "store_") + field.replace('.', '_');
+              String metric = (isShared ? "" : "store_") + field;
               String[] owner = isShared ? new String[0] : new String[] {"store", name};
               if (COUNTERS.contains(field)) {
                 out.sample(metric + "_total", Metric.Type.COUNTER, help, value, owner);
+              } else if (field.startsWith(ESTIMATE)) {
+                String scale = field.substring(ESTIMATE.length(), field.length() - 1);
+                out.sample(Metric.STORE_ESTIMATED_HIT_RATIO, value, "store", name, "scale", scale);
               } else if (NUMBER.matcher(value.toString()).matches()) {
                 out.sample(metric, Metric.Type.GAUGE, help, value, owner);
               } else if (options.contains(field)) {
@@ -100,6 +107,14 @@ public final class StoreReport {
           "filter_false_positives_per_million",
           store.sumCold(cold -> cold.filter().falsePositivesPerMillion())
               / Math.max(1, store.sumCold(cold -> 1)));
+    }
+    MissRatioCurve curve = store.curve();
+    if (curve != null) {
+      curve
+          .hitRatios()
+          .forEach(
+              (scale, ratio) ->
+                  fields.put(ESTIMATE + scale + "x", String.format(Locale.ROOT, "%.4f", ratio)));
     }
     return fields;
   }

@@ -91,6 +91,7 @@ public final class ColdKeys {
 
   private int onDisk;
   private long diskBytes;
+  private long loads;
 
   /** By hash: counts the writes to disk, so that a read without the lock can be validated. */
   private final int[] versions = new int[STRIPES];
@@ -128,6 +129,11 @@ public final class ColdKeys {
   /** Their size, without the engine's garbage. */
   public long diskBytes() {
     return diskBytes;
+  }
+
+  /** How many values have come back into memory. */
+  long loads() {
+    return loads;
   }
 
   public int absent() {
@@ -573,6 +579,7 @@ public final class ColdKeys {
       countAbsent(stub, -1);
     }
     if (!entry.isCold()) {
+      loads++;
       markClean(entry, length);
       if (entry.hasFieldExpiry()) { // its fields expire without notice
         beforeChange(entry);

@@ -4,6 +4,7 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.store.policy.EvictionPolicies;
 import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.Compressor;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
@@ -16,7 +17,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** A database with a name, settings and statistics of its own. Thread-safe. */
-public final class NamedStore {
+public final class NamedStore implements EvictionPolicy.Store {
   /** What is counted for each store. */
   public enum Count {
     HITS,
@@ -36,6 +37,7 @@ public final class NamedStore {
   private volatile int database;
   private volatile StoreDefinition definition = StoreDefinition.DEFAULT;
   private volatile @Nullable EvictionPolicy policy;
+  private volatile @Nullable MissRatioCurve curve;
 
   NamedStore(Keyspace keyspace, int database) {
     this.keyspace = keyspace;
@@ -49,10 +51,41 @@ public final class NamedStore {
   void define(StoreDefinition next) {
     Compressor.require(next.options().compression());
     String wanted = policyName(next.options());
+    EvictionPolicy own = policy;
     if (!wanted.equals(policyName(options()))) {
-      policy = wanted.equals(StoreOptions.AUTOMATIC) ? null : EvictionPolicies.create(wanted);
+      own = wanted.equals(StoreOptions.AUTOMATIC) ? null : EvictionPolicies.create(wanted);
+    }
+    long limit = next.options().maxmemory();
+    if (limit != options().maxmemory()) {
+      curve = limit == 0 ? null : newCurve(limit);
     }
     definition = next;
+    if (own != null) {
+      own.attach(this);
+    }
+    policy = own;
+  }
+
+  private MissRatioCurve newCurve(long limit) {
+    return new MissRatioCurve(
+        limit,
+        () -> counted(Count.HITS) + counted(Count.MISSES),
+        () -> counted(Count.MISSES) + sumCold(ColdKeys::loads));
+  }
+
+  @Override
+  public long keys() {
+    return sum(this::demotable);
+  }
+
+  @Override
+  public long bytes() {
+    return Math.min(sum(Partition::memory), isLimited() ? options().maxmemory() : Long.MAX_VALUE);
+  }
+
+  /** Null if it has no limit. */
+  public @Nullable MissRatioCurve curve() {
+    return curve;
   }
 
   /** The policy that goes with some options; {@link StoreOptions#AUTOMATIC}: the server's. */

@@ -4,6 +4,7 @@ import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.policy.RedisPolicy;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
@@ -159,6 +160,7 @@ public final class Stores {
   /** The bytes that the stores hold besides their keys. */
   public long overhead() {
     long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum()};
+    all.forEach(store -> sum[0] += store.curve() instanceof MissRatioCurve of ? of.memory() : 0);
     if (tier instanceof Tier open) {
       sum[0] += open.disk.engineMemory() + open.disk.tombstoneMemory();
       forEachCold((database, cold) -> sum[0] += cold.overhead());

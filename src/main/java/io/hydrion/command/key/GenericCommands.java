@@ -201,6 +201,8 @@ public final class GenericCommands {
         request.db().countLazyFree(entry, lazily);
         request.db().delete(entry, "del");
         deleted++;
+      } else {
+        request.db().deleteMissing(entry);
       }
     }
     out.integer(deleted);

@@ -299,6 +299,8 @@ public final class DirectAccess {
       if (found) {
         caller.db.delete(caller.entry, "del");
         caller.worker.effects().named().begin(0, 2).word("DEL").bytes(key);
+      } else {
+        caller.db.deleteMissing(caller.entry);
       }
       return found;
     } finally {

@@ -20,7 +20,7 @@ public final class BuiltInPolicies implements EvictionPolicy.Provider {
   @Override
   public EvictionPolicy create(String name, EvictionPolicy.Parameters parameters) {
     return switch (name) {
-      case EvictionPolicies.DEFAULT -> create("lru", parameters);
+      case EvictionPolicies.DEFAULT -> new AdaptivePolicy();
       case "fifo" -> new FifoPolicy();
       case "lfu", "lru" -> create("allkeys-" + name, parameters);
       case "session" -> new SessionPolicy(parameters);

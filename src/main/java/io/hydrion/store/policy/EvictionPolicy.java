@@ -38,6 +38,15 @@ public interface EvictionPolicy {
     long bytes();
   }
 
+  /** The size of a policy's store. Each call adds up its shards. */
+  interface Store {
+    /** How many of its keys have their values in memory. */
+    long keys();
+
+    /** Their memory, but no more than its limit. */
+    long bytes();
+  }
+
   /** The parameters after a policy's name: {@code name:idle=600,grace=120}. */
   interface Parameters {
     /**
@@ -60,6 +69,9 @@ public interface EvictionPolicy {
      */
     EvictionPolicy create(String name, Parameters parameters);
   }
+
+  /** Called before all other methods, and again when the store's settings have changed. */
+  default void attach(Store store) {}
 
   /** The bits of a new key. */
   int added(int hash, long now);

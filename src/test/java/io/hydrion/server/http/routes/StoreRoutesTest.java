@@ -119,6 +119,7 @@ class StoreRoutesTest {
             "redis_store_maxmemory{store='own'} 1048576",
             "# TYPE redis_store_hits_total counter",
             "redis_store_hits_total{store='own'} 1",
+            "redis_store_estimated_hit_ratio{store='own',scale='1'} 1.0000",
             "redis_store_rejected_writes_total{store='other'} 0");
     assertThat(metrics.lines()).allMatch(line -> line.matches("(200 )?(#|\\w+[{ ]).*"));
     assertThat(metrics).contains("redis_store_info{store='own',db='db16',policy='fifo',engine=");

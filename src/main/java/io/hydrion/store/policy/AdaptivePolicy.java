@@ -1,0 +1,173 @@
+package io.hydrion.store.policy;
+
+import static io.hydrion.store.policy.FrequencySketch.COUNT_MAX;
+
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Evicts the key with the highest idle time × size ÷ frequency. The bits are the tick of its last
+ * use (20) above its frequency (4). A sketch gives a key its frequency back when it returns.
+ *
+ * <p>Time is logical. A turn is as many new or long idle keys as the store has keys. So the clock
+ * wraps after 4,096 turns, however large or old the store is. A key that was idle all that time
+ * looks recent for one turn.
+ */
+final class AdaptivePolicy implements EvictionPolicy {
+  private static final int COUNT_BITS = 4;
+  private static final int TICK_MASK = BITS_MASK >>> COUNT_BITS;
+
+  // Lengths of time, in ticks.
+  private static final int TURN = 256;
+
+  /** A key that was used this recently goes last, however large it is. */
+  private static final int GRACE = 2;
+
+  /** The uses within one burst count once. */
+  private static final int BURST = TURN / 32;
+
+  /** The use of a key that was idle for this long moves the clock as a new key does. */
+  private static final int LONG_IDLE = TURN / 4;
+
+  /** Frequencies are halved once in a period. */
+  private static final int PERIOD = 16 * TURN;
+
+  /** This many other uses move the clock as much as a new key. */
+  private static final int USES_PER_NEW_KEY = 16;
+
+  /** The store is measured after about this many new keys, since it may have been emptied. */
+  private static final int NEW_KEYS_PER_MEASUREMENT = 1024;
+
+  /** The sketch has a word for each key, but takes at most 1/32 of the store's memory. */
+  private static final int STORE_BYTES_PER_WORD = 32 * Long.BYTES;
+
+  private final Supplier<RandomGenerator> random;
+
+  /** Advances by chance, so that no thread has to count uses. */
+  private final AtomicInteger clock = new AtomicInteger();
+
+  private volatile @Nullable Store store;
+  private volatile long newKeysPerTick = 1;
+  private volatile FrequencySketch sketch = new FrequencySketch(1);
+
+  AdaptivePolicy() {
+    this(ThreadLocalRandom::current);
+  }
+
+  AdaptivePolicy(Supplier<RandomGenerator> random) {
+    this.random = random;
+  }
+
+  @Override
+  public void attach(Store to) {
+    store = to;
+    measure();
+  }
+
+  /**
+   * Fits the clock and the sketch to the store. A new sketch forgets only the keys that are gone.
+   */
+  private void measure() {
+    Store of = store;
+    if (of != null) {
+      long keys = of.keys();
+      newKeysPerTick = Math.max(1, keys / TURN);
+      int wanted = Math.clamp(Math.min(keys, of.bytes() / STORE_BYTES_PER_WORD), 1, 1 << 30);
+      int words = sketch.words();
+      if (wanted > words + words / 4 || wanted < words - words / 4) {
+        sketch = new FrequencySketch(wanted);
+      }
+    }
+  }
+
+  private boolean oneIn(long times) {
+    return Math.unsignedMultiplyHigh(random.get().nextLong(), times) == 0;
+  }
+
+  private void tickOnceIn(long times) {
+    if (oneIn(times) && clock.incrementAndGet() % BURST == 0) {
+      measure();
+    }
+  }
+
+  private static int idle(int bits, int tick) {
+    return tick - (bits >>> COUNT_BITS) & TICK_MASK;
+  }
+
+  private static int bits(int tick, int count) {
+    return (tick & TICK_MASK) << COUNT_BITS | count;
+  }
+
+  private int known(int hash, int tick) {
+    return sketch.get(hash, Math.floorDiv(tick, PERIOD));
+  }
+
+  /** Counts one more use. */
+  private int counted(int hash, int count, int tick) {
+    if (count < COUNT_MAX) {
+      sketch.put(hash, count + 1, Math.floorDiv(tick, PERIOD));
+    }
+    return bits(tick, Math.min(count + 1, COUNT_MAX));
+  }
+
+  @Override
+  public int added(int hash, long now) {
+    if (oneIn(NEW_KEYS_PER_MEASUREMENT)) {
+      measure();
+    }
+    tickOnceIn(newKeysPerTick);
+    int tick = clock.get();
+    return counted(hash, known(hash, tick), tick);
+  }
+
+  @Override
+  public int used(int hash, int bits, long now) {
+    int tick = clock.get();
+    int idle = idle(bits, tick);
+    tickOnceIn(idle >= LONG_IDLE ? newKeysPerTick : USES_PER_NEW_KEY * newKeysPerTick);
+    int count = bits & COUNT_MAX;
+    if (idle <= Math.floorMod(tick, BURST)) {
+      return bits(tick, count);
+    }
+    int periods = Math.floorDiv(idle + PERIOD - 1 - Math.floorMod(tick, PERIOD), PERIOD);
+    int aged = FrequencySketch.aged(count, periods);
+    // A key that comes from disk has the bits with which it was last written there.
+    return counted(hash, aged < COUNT_MAX ? Math.max(aged, known(hash, tick)) : aged, tick);
+  }
+
+  @Override
+  public long score(Key key, long now) {
+    int idle = idle(key.bits(), clock.get());
+    int count = key.bits() & COUNT_MAX;
+    // Most keys that were used once are never used again.
+    int weight = count <= 1 ? 1 : 2 * count;
+    return idle < GRACE ? idle - GRACE : (long) (32.0 * idle * key.bytes() / weight);
+  }
+
+  @Override
+  public int samples(int maxmemorySamples) {
+    return Math.max(8, maxmemorySamples);
+  }
+
+  @Override
+  public long memory() {
+    return (long) Long.BYTES * sketch.words();
+  }
+
+  /** The count, above 15 less the logarithm of the idle time: a snapshot saves both this way. */
+  @Override
+  public int frequency(int bits, long now) {
+    int log = Integer.SIZE - 1 - Integer.numberOfLeadingZeros(idle(bits, clock.get()) + 1);
+    return (bits & COUNT_MAX) << 4 | Math.max(0, 15 - log);
+  }
+
+  @Override
+  public int restored(long idleSeconds, int frequency, long now) {
+    return frequency < 0
+        ? bits(clock.get() - Math.clamp(idleSeconds, 0, TICK_MASK / 2), 1)
+        : bits(clock.get() - (3 << 15 - (frequency & 15)) / 2 + 1, frequency >>> 4);
+  }
+}

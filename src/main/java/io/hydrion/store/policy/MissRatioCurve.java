@@ -1,0 +1,260 @@
+package io.hydrion.store.policy;
+
+import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+
+/**
+ * Estimates what a store would hit with less or more memory. It follows a sample of the keys,
+ * chosen by their hashes, through LRU caches that are smaller by the same factor: SHARDS
+ * (Waldspurger et al., FAST '15). That gives the shape of the curve, and the store's own counts
+ * give its height.
+ *
+ * <p>Thread-safe. Commands never wait for it: one that finds it busy goes unrecorded.
+ */
+public final class MissRatioCurve {
+  /** The sizes, as multiples of the store's limit. */
+  private static final List<String> SCALES = List.of("0.25", "0.5", "1", "2", "4");
+
+  private static final int OWN_SCALE = SCALES.indexOf("1");
+  private static final int SAMPLES_MAX = 4096;
+
+  /** With its share of the table. */
+  private static final int BYTES_PER_SAMPLE = 64;
+
+  /** At most one key in eight is sampled, which bounds the CPU time. */
+  private static final int SHIFT_MIN = 3;
+
+  /** A read has half its weight after this many reads of sampled keys, on average. */
+  private static final long HALF_LIFE = 16_384;
+
+  private static final int USES_PER_UPKEEP = 2048;
+
+  /** Miss ratios far below this are too noisy to divide one by the other. */
+  private static final double NOISE = 0.02;
+
+  /** A key, or the head of a circular list of them. */
+  private static final class Sample {
+    int hash;
+    int segment;
+    long bytes;
+    long expireAt;
+    Sample newer = this;
+    Sample older = this;
+  }
+
+  private final long limit;
+  private final LongSupplier allReads;
+  private final LongSupplier misses;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Int2ObjectOpenHashMap<Sample> samples = new Int2ObjectOpenHashMap<>();
+
+  /** The LRU stack in pieces. The cache of a scale consists of its segment and those before. */
+  private final Sample[] segments = new Sample[SCALES.size()];
+
+  /** One key in 2 to the power of this is sampled. */
+  private volatile int shift = SHIFT_MIN;
+
+  private int uses;
+  private long readsSeen;
+  private long missesSeen;
+
+  // Counts that fade.
+  private double reads;
+  private double realMisses;
+  private final double[] simulatedMisses = new double[SCALES.size()];
+
+  /** The suppliers count the store's reads, and those that it did not serve from memory. */
+  public MissRatioCurve(long limit, LongSupplier allReads, LongSupplier misses) {
+    this.limit = limit;
+    this.allReads = allReads;
+    this.misses = misses;
+    readsSeen = allReads.getAsLong();
+    missesSeen = misses.getAsLong();
+    Arrays.setAll(segments, i -> new Sample());
+  }
+
+  /** Whether a key is in the sample. The other methods need only be called for those. */
+  public boolean follows(int hash) {
+    return Integer.numberOfTrailingZeros(hash) >= shift;
+  }
+
+  /**
+   * Records a read.
+   *
+   * @param bytes the key's memory; 0 if the store lacks it
+   */
+  public void read(int hash, long bytes, long expireAt, long now) {
+    if (lock.tryLock()) {
+      try {
+        Sample known = samples.get(hash);
+        boolean isLive = known != null && known.expireAt > now;
+        for (int i = isLive ? known.segment : segments.length; i > 0; i--) {
+          simulatedMisses[i - 1] += 1L << shift;
+        }
+        if (isLive) {
+          use(hash, known.bytes, known.expireAt, now);
+        } else {
+          use(hash, bytes, expireAt, now);
+        }
+      } finally {
+        lock.unlock();
+      }
+    }
+  }
+
+  /**
+   * Records a change. An eviction is none, since a larger store would have kept the key.
+   *
+   * @param bytes the key's memory; 0 if it is deleted or has expired
+   */
+  public void changed(int hash, long bytes, long expireAt, long now) {
+    if (lock.tryLock()) {
+      try {
+        use(hash, bytes, expireAt, now);
+      } finally {
+        lock.unlock();
+      }
+    }
+  }
+
+  /** Records that all keys are deleted. */
+  public void flushed() {
+    lock.lock();
+    try {
+      removeIf(sample -> true);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void use(int hash, long bytes, long expireAt, long now) {
+    Sample sample = samples.get(hash);
+    if (sample != null) {
+      unlink(sample);
+    } else if (bytes > 0) {
+      sample = new Sample();
+      sample.hash = hash;
+      samples.put(hash, sample);
+    }
+    if (sample != null && bytes > 0) {
+      // One huge value must not empty all the caches.
+      sample.bytes = Math.clamp(capacity(0), 1, bytes);
+      sample.expireAt = expireAt;
+      link(sample, 0);
+      fit();
+    } else {
+      samples.remove(hash);
+    }
+    if (++uses % USES_PER_UPKEEP == 0) {
+      removeIf(each -> each.expireAt <= now);
+      takeCounts();
+    }
+  }
+
+  /** Moves what each cache would evict to the next segment, and adapts the rate of sampling. */
+  private void fit() {
+    while (samples.size() > SAMPLES_MAX) {
+      resample(shift + 1);
+    }
+    int before = samples.size();
+    long inSmaller = 0;
+    for (int i = 0; i < segments.length; i++) {
+      while (inSmaller + segments[i].bytes > capacity(i)) {
+        Sample oldest = segments[i].newer;
+        unlink(oldest);
+        if (i + 1 < segments.length) {
+          link(oldest, i + 1);
+        } else {
+          samples.remove(oldest.hash);
+        }
+      }
+      inSmaller += segments[i].bytes;
+    }
+    if (samples.size() < Math.min(before, SAMPLES_MAX / 8) && shift > SHIFT_MIN) {
+      resample(shift - 1); // the values have grown
+    }
+  }
+
+  /** Keys that join the sample have no history, so all begin anew then. */
+  private void resample(int nextShift) {
+    boolean grows = nextShift < shift;
+    shift = nextShift;
+    removeIf(sample -> grows || !follows(sample.hash));
+  }
+
+  /** The size of a simulated cache; each scale is twice the one before. */
+  private long capacity(int scale) {
+    return limit >> shift + OWN_SCALE - scale;
+  }
+
+  private void link(Sample sample, int segment) {
+    Sample head = segments[segment];
+    sample.segment = segment;
+    sample.newer = head;
+    sample.older = head.older;
+    head.older.newer = sample;
+    head.older = sample;
+    head.bytes += sample.bytes;
+  }
+
+  private void unlink(Sample sample) {
+    sample.newer.older = sample.older;
+    sample.older.newer = sample.newer;
+    segments[sample.segment].bytes -= sample.bytes;
+  }
+
+  private void removeIf(Predicate<Sample> isUnwanted) {
+    for (Sample head : segments) {
+      for (Sample sample = head.older; sample != head; sample = sample.older) {
+        if (isUnwanted.test(sample)) {
+          unlink(sample);
+          samples.remove(sample.hash);
+        }
+      }
+    }
+  }
+
+  /** Adds the store's reads since the last call, and lets all counts fade. */
+  private void takeCounts() {
+    long readsNow = allReads.getAsLong();
+    long missesNow = misses.getAsLong();
+    // CONFIG RESETSTAT and FLUSHDB set counts back.
+    long missed = Math.max(0, missesNow - missesSeen);
+    long all = Math.max(0, readsNow - readsSeen);
+    readsSeen = readsNow;
+    missesSeen = missesNow;
+    double kept = Math.pow(0.5, (double) all / (HALF_LIFE << shift));
+    reads = kept * (reads + all);
+    realMisses = kept * (realMisses + missed);
+    Arrays.setAll(simulatedMisses, i -> kept * simulatedMisses[i]);
+  }
+
+  /** The share of recent reads that would hit, by multiple of the limit; empty without reads. */
+  public Map<String, Double> hitRatios() {
+    lock.lock();
+    try {
+      takeCounts();
+      Map<String, Double> ratios = new LinkedHashMap<>();
+      double simulated = simulatedMisses[OWN_SCALE];
+      double factor = (realMisses + NOISE * reads) / (simulated + NOISE * reads);
+      for (int i = 0; i < simulatedMisses.length && reads > 0; i++) {
+        double missed = realMisses + factor * (simulatedMisses[i] - simulated);
+        ratios.put(SCALES.get(i), Math.clamp(1 - missed / reads, 0, 1));
+      }
+      return ratios;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The heap that it holds, in bytes; read without the lock. */
+  public long memory() {
+    return (long) BYTES_PER_SAMPLE * samples.size();
+  }
+}
