@@ -1,7 +1,5 @@
 package io.hydrion.command;
 
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
@@ -12,8 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.DynamicTest;
@@ -67,7 +65,8 @@ class RecordedRepliesTest {
   private DynamicNode tests(Path file, int port) {
     return DynamicContainer.dynamicContainer(
         file.getFileName().toString(),
-        Transcript.read(file).stream().filter(this::runs)
+        Transcript.read(file).stream()
+            .filter(this::runs)
             .map(
                 section ->
                     DynamicTest.dynamicTest(

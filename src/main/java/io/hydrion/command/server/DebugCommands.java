@@ -1,7 +1,5 @@
 package io.hydrion.command.server;
 
-import io.hydrion.store.ColdRecord;
-import io.hydrion.store.ColdKeys;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -26,6 +24,8 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.Sessions;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;

@@ -146,7 +146,8 @@ public final class Eviction {
     }
     for (NamedStore store : stores.all()) {
       if (!store.isTiered() && store.isFull() && evictableBytes(store) > 0) {
-        return store.ownPolicy(); // what it has beyond its own limit must not cost others their keys
+        return store
+            .ownPolicy(); // what it has beyond its own limit must not cost others their keys
       } else if (!store.isLimited() && evictableBytes(store) > most) {
         most = evictableBytes(store);
         chosen = store.ownPolicy();

@@ -1,10 +1,10 @@
 package io.hydrion.persistence.rdb;
 
-import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
 import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
-import io.hydrion.config.Directive;
-import java.util.List;
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
+
 import io.hydrion.config.Config;
+import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.ColdRecord;
@@ -13,6 +13,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.type.ValueDraft;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.BiConsumer;
 
 /** Serializes large collections and objects for the disk tier, as DUMP does. Thread-safe. */

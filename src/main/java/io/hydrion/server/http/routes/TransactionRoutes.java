@@ -1,25 +1,26 @@
 package io.hydrion.server.http.routes;
 
 import static java.util.Objects.requireNonNull;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.protocol.RespReader;
-import io.hydrion.util.ByteKey;
-import java.util.HashMap;
-import java.util.Map;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.JsonBody;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.Routes;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * {@code POST /v1/execute}: GET and SET commands that run atomically. The results are the values
