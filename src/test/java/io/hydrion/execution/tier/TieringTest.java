@@ -308,17 +308,20 @@ class TieringTest extends StoreServers {
   }
 
   @Test
-  void keysOnDisk_expireWithoutBeingRead() {
+  void keysOnDisk_expireWithoutBeingRead_andFreeTheirSpace() {
     Hydrion server = startWith("");
     HydrionClient client = in(server, "s");
     check(client, "HSETEX hash EX 50 FIELDS 1 f " + value(0), 1L);
     fill(server, " EX 100");
+    IntStream.range(0, 200).forEach(i -> run(client, "SETEX large" + i + " 100 " + value(i).repeat(150)));
+    await().atMost(PATIENCE).until(() -> number(server, "s", "tier_file_bytes") > 20_000_000);
     check(client, "PERSIST key-7", 1L);
     check(client, "TTL key-8", 100L);
     clock.advanceMillis(101_000);
     await().atMost(PATIENCE).until(() -> run(client, "DBSIZE").equals(1L));
     check(client, "GET key-7", value(7));
     assertThat(number(server, "s", "used_disk")).isLessThan(2000);
+    await().atMost(PATIENCE).until(() -> number(server, "s", "tier_file_bytes") < 1_000_000);
   }
 
   @ParameterizedTest
