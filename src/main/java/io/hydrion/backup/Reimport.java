@@ -31,6 +31,7 @@ public final class Reimport {
   private final boolean replaces;
   private long restored;
   private long kept;
+  private long homeless;
   private long libraries;
   private long events;
 
@@ -60,14 +61,15 @@ public final class Reimport {
   /** What has been sent so far. */
   public String summary() {
     return "Keys restored: %d. Keys left as the cluster has them: %d. Function libraries loaded: %d. Events sent: %d."
-        .formatted(restored, kept, libraries, events);
+            .formatted(restored, kept, libraries, events)
+        + (homeless == 0 ? "" : " Keys of stores that the cluster lacks: " + homeless + ".");
   }
 
   private final class Sender implements RdbPayloads.Sink {
     private final CommandRouter router;
 
-    /** The names of the stores of the file, by database, until their first keys. */
-    private final Map<Integer, String> unchecked = new HashMap<>();
+    /** The cluster's numbers for those of the file's stores, found by name; -1: it has none. */
+    private final Map<Integer, Integer> databases = new HashMap<>();
 
     Sender(CommandRouter router) {
       this.router = router;
@@ -98,18 +100,16 @@ public final class Reimport {
       if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
         return; // with REPLACE, it would delete the cluster's key
       }
-      if (unchecked.remove(key.database()) instanceof String name
-          && !Integer.valueOf(key.database())
-              .equals(TargetStores.numbers(router.primaries().getFirst()).get(name))) {
-        throw new TransferException(
-            "there are keys in the store '%s', but it is no longer database %d"
-                .formatted(name, key.database()));
+      int database = databases.getOrDefault(key.database(), key.database());
+      if (database < 0) {
+        homeless++;
+        return;
       }
       List<Object> words = Destination.restoreCommand(key);
       if (replaces) {
         words.add("REPLACE");
       }
-      router.attempt(key.database(), key.name(), "BUSYKEY ", this::count, words.toArray());
+      router.attempt(database, key.name(), "BUSYKEY ", this::count, words.toArray());
     }
 
     private void count(@Nullable Object reply) {
@@ -124,7 +124,8 @@ public final class Reimport {
     public void auxField(String name, RdbString field) throws IOException {
       if (name.equals(RdbFileWriter.STORE_FIELD)) {
         StoreDefinition store = StoreDefinition.of(field.text());
-        unchecked.put(store.number(), store.name());
+        Map<String, Integer> numbers = TargetStores.numbers(router.primaries().getFirst());
+databases.put(store.number(), numbers.getOrDefault(store.name(), -1));
       }
       ShardContent.forEachRecord(
           name,

@@ -94,6 +94,8 @@ public final class Cluster implements AutoCloseable {
   private final SharedFile file;
   private final InSyncReplicas inSync;
   private final SharedState shared;
+  private final ClusterStores stores;
+  private final Scheduler timers;
   private final AtomicBoolean isResetting = new AtomicBoolean();
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
 
@@ -133,11 +135,13 @@ public final class Cluster implements AutoCloseable {
     this.sessions = sessions;
     this.replication = replication;
     this.pause = pause;
+    this.timers = timers;
     settings = context.settings();
     announced = Announcement.of(settings);
     pubSub = context.pubSub();
     proxy = new Proxy(this, context, timers, transport);
-    interceptor = new SlotInterceptor(this, proxy, settings);
+    stores = new ClusterStores(this, context, executor);
+    interceptor = new SlotInterceptor(this, proxy, context);
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
@@ -167,6 +171,8 @@ public final class Cluster implements AutoCloseable {
         () -> proxy.setMaySplit(settings.get(CLUSTER_SPLIT_COMMANDS)), CLUSTER_SPLIT_COMMANDS);
     adopt(quorum.topology());
     hasJoined = true;
+    timers.every(ClusterStores.CHECK_MILLIS, stores::check);
+    stores.check();
   }
 
   /** Whether it follows the topology, which it does once its files are loaded. */
@@ -284,6 +290,11 @@ public final class Cluster implements AutoCloseable {
   /** The users and settings of all nodes; null without cluster-secret: each node has its own. */
   public @Nullable SharedState shared() {
     return shared.isOn() ? shared : null;
+  }
+
+  /** The named stores of all nodes. */
+  public ClusterStores stores() {
+    return stores;
   }
 
   /** Whether this node owns a slot, and may serve it just now. */
@@ -582,6 +593,7 @@ public final class Cluster implements AutoCloseable {
     synchronized (roleLock) {
       takeRole();
     }
+    stores.check();
     followLastSlot(old, next);
     redirectWaiting();
     endSubscriptions();
@@ -618,7 +630,7 @@ public final class Cluster implements AutoCloseable {
   private void followLastSlot(Topology old, Topology next) {
     if (!old.hasSlots(id)
         || next.hasSlots(id)
-        || context.keyspace().size(0) > 0
+        || context.keyspace().size() > 0
         || !settings.get(CLUSTER_ALLOW_REPLICA_MIGRATION)) {
       return;
     }

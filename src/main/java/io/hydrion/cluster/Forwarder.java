@@ -314,7 +314,9 @@ final class Forwarder implements ClusterState.Forwarding {
       Consumer<byte[]> then) {
     Consumer<byte @Nullable []> answer = reply -> then.accept(reply == null ? UNREACHABLE : reply);
     if (!mayBlock) {
-      transport.pooled(caller, node, false).send(caller, 0, command, 1, answer);
+      // The other node may not know the client's store yet.
+      long known = caller.database() == 0 ? 0 : newest().epoch();
+      transport.pooled(caller, node, false).send(caller, known, command, 1, answer);
       return;
     }
     ForwardingTransport.Link link = transport.dedicated(caller, node);
@@ -424,9 +426,8 @@ final class Forwarder implements ClusterState.Forwarding {
     return call.caller.rules() != ForwardedClient.of(session).rules();
   }
 
-  /** The caller for commands that must run whatever the client's permissions are. */
   private ForwardedClient asNode() {
-    return new ForwardedClient(session.output(), false, "", null, ClusterState.Acks.DEFAULT);
+    return ForwardedClient.node(session.output(), false);
   }
 
   @Override

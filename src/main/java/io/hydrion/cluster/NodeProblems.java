@@ -11,7 +11,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.Session;
-import io.hydrion.store.Partition;
 import io.hydrion.util.Slots;
 import java.util.HashMap;
 import java.util.List;
@@ -46,15 +45,16 @@ public final class NodeProblems {
 
   /** Does not block. */
   public List<String> list() {
-    return Stream.of(
-            writeError(),
-            replication.setAside().problem(),
-            brokenLink(),
-            importMode(),
-            openSlot,
-            orphanKeys)
-        .filter(Objects::nonNull)
-        .toList();
+    Stream<String> own =
+        Stream.of(
+                writeError(),
+                replication.setAside().problem(),
+                brokenLink(),
+                importMode(),
+                openSlot,
+                orphanKeys)
+            .filter(Objects::nonNull);
+    return Stream.concat(own, cluster.stores().problems().stream()).toList();
   }
 
   /** Looks at the slots, which takes too long for each report. One thread calls it regularly. */
@@ -123,8 +123,7 @@ public final class NodeProblems {
     UnownedSlots moving = topology.copies(self.id());
     for (int slot = 0; slot < Slots.COUNT; slot++) {
       if (!view.serves(slot)
-          && context.keyspace().shardOfSlot(slot).partition(0) instanceof Partition partition
-          && partition.slotSize(slot) > 0
+          && context.keyspace().slotSize(slot) > 0
           && topology.owner(slot) instanceof Node owner
           && !view.isSelf(owner)
           && !view.isSelf(topology.target(slot))

@@ -7,7 +7,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClusterState;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
@@ -32,8 +31,7 @@ final class NotificationRelay {
   private static final List<String> PREFIXES = List.of("__key", "__subkey");
 
   private static final byte[] LISTEN = RespWriter.command("REPLCONF", "cluster-notifications", "1");
-  private static final ForwardedClient NODE =
-      new ForwardedClient(new NoOutput(), true, "", null, ClusterState.Acks.DEFAULT);
+  private static final ForwardedClient NODE = ForwardedClient.node(new NoOutput(), true);
 
   private static final long TICK_MILLIS = 250;
 

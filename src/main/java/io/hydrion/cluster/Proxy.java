@@ -218,7 +218,7 @@ final class Proxy {
   }
 
   /** Ends a transaction whose keys or watched keys are on another node. */
-  private static void execWatched(Request request, Forwarder forwarder) {
+  private void execWatched(Request request, Forwarder forwarder) {
     Session session = request.session();
     BitSet slots = new BitSet();
     request.route((each, i) -> slots.set(each.slot(i)));
@@ -236,16 +236,46 @@ final class Proxy {
     }
   }
 
-  private static Call call(Request request, Kind kind, int slot, boolean suspends) {
+  private Call call(Request request, Kind kind, int slot, boolean suspends) {
+    Session session = request.session();
     RespWriter commands = new RespWriter();
     int count = write(request, commands);
-    return new Call(
-        ForwardedClient.of(request.session()),
-        kind,
-        slot,
-        copy(commands),
-        count,
-        delivery(request, suspends));
+    byte[] bytes = copy(commands);
+    int selected = selectedAfter(request);
+    if (selected == StoreCheck.UNKNOWN) {
+      return new Call(
+          ForwardedClient.of(session), kind, slot, bytes, count, delivery(request, suspends));
+    }
+    Consumer<byte[]> delivery = delivery(request, true);
+    Consumer<byte[]> then =
+        reply -> {
+          if (reply[0] == '*' && reply[1] != '-') { // the transaction has run
+            session.selectDatabase(selected);
+          }
+          delivery.accept(reply);
+        };
+    return new Call(ForwardedClient.of(session, true), kind, slot, bytes, count, then);
+  }
+
+  /** The database of the client after a transaction with SELECT; otherwise unknown. */
+  private int selectedAfter(Request request) {
+    if (!request.session().isInTransaction()) {
+      return StoreCheck.UNKNOWN;
+    }
+    int[] selected = {StoreCheck.UNKNOWN};
+    request.forEachCommand(
+        command -> {
+          if (command.command().name().equals("select")) {
+            int named = StoreCheck.databaseAt(command, 1, cluster.view().topology().stores());
+            if (named != StoreCheck.UNKNOWN) {
+              selected[0] = named;
+            } else if (selected[0] == StoreCheck.UNKNOWN
+                && !request.keyspace().stores().isSingle()) {
+              selected[0] = request.session().database(); // the other node may know better
+            }
+          }
+        });
+    return selected[0];
   }
 
   private static byte[] copy(RespWriter commands) {

@@ -110,6 +110,8 @@ final class Routing implements Request.Route {
       if (request.command().name().equals("migrate")
           || request.command().has(CommandFlags.ASKING)) {
         return Verdict.RUN;
+      } else if (usesOtherDatabase(request)) {
+        return Verdict.TRY_AGAIN; // as in Valkey: the key may be on either node there
       } else if (view.isSelf(owner)) {
         return missing == 0 ? Verdict.RUN : existing > 0 ? Verdict.TRY_AGAIN : Verdict.ASK;
       } else if (request.session().isAsking()) {
@@ -117,6 +119,16 @@ final class Routing implements Request.Route {
       }
     }
     return view.isSelf(owner) || isReplicaFor(owner, request) ? Verdict.RUN : Verdict.MOVED;
+  }
+
+  private boolean usesOtherDatabase(Request request) {
+    int selected = request.db().index();
+    boolean[] found = {false};
+    StoreCheck.forEachNamed(
+        request,
+        view.topology().stores(),
+        named -> found[0] |= named != StoreCheck.UNKNOWN && named != selected);
+    return found[0];
   }
 
   private boolean isReplicaFor(Node owner, Request request) {

@@ -10,6 +10,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClusterState;
@@ -45,11 +46,13 @@ final class SlotInterceptor implements CommandInterceptor {
   private final Cluster cluster;
   private final Proxy proxy;
   private final Settings settings;
+  private final StoreCheck stores;
 
-  SlotInterceptor(Cluster cluster, Proxy proxy, Settings settings) {
+  SlotInterceptor(Cluster cluster, Proxy proxy, ServerContext context) {
     this.proxy = proxy;
     this.cluster = cluster;
-    this.settings = settings;
+    settings = context.settings();
+    stores = new StoreCheck(cluster, context.keyspace().stores());
   }
 
   @Override
@@ -106,6 +109,17 @@ final class SlotInterceptor implements CommandInterceptor {
   @Override
   public @Nullable String refuse(Request request) {
     TopologyView view = cluster.view();
+    String refusal = refuseSlot(request, view);
+    if (refusal != null || request.session().isPrimary()) {
+      return refusal;
+    } else if (request.isCalledByScript()
+        && request.worker().admission instanceof Admitted admission) {
+      view = admission.view;
+    }
+    return stores.refuse(request, view.topology());
+  }
+
+  private @Nullable String refuseSlot(Request request, TopologyView view) {
     if (request.session().cluster().forwarding() instanceof Forwarder forwarder
         && request.mayOffload()
         && !request.isRetry()) {

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.CLUSTER_DATABASES;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
 import static io.hydrion.config.Directives.CLUSTER_FILE_NODE;
@@ -259,7 +260,7 @@ final class ConfigLoader {
       throw new ConfigException("replicaof directive not allowed in cluster mode");
     }
     if (isSet(CLUSTER_ENABLED, true)) {
-      values[DATABASES.index()] = 1L;
+      values[DATABASES.index()] = values[CLUSTER_DATABASES.index()];
     }
     for (Directive<?> directive : Directive.all()) {
       Origin origin = origins[directive.index()];

@@ -576,6 +576,8 @@ public final class Directives {
       bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover");
   public static final Directive<Boolean> CLUSTER_ENABLED =
       bool("cluster-enabled", "no").immutable();
+  public static final Directive<Integer> CLUSTER_DATABASES =
+      integer("cluster-databases", 1, INT_MAX, 1).immutable().hiddenName();
   public static final Directive<Integer> CLUSTER_PROXY_PORT =
       integer("cluster-proxy-port", 0, 65535, 0).immutable().hiddenName();
   public static final Directive<Boolean> CLUSTER_SPLIT_COMMANDS =

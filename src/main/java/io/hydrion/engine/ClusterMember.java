@@ -29,7 +29,6 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
 import io.hydrion.session.AdmissionControl;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.Partition;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
@@ -142,7 +141,7 @@ final class ClusterMember implements AutoCloseable {
     boolean isLoading = cluster == null || !cluster.hasJoined();
     return new Progress(
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
-        engine.context.keyspace().size(0) > 0,
+        engine.context.keyspace().size() > 0,
         cluster == null ? Set.of() : cluster.inSync().report(cluster.leaseEpoch()),
         (moves != null && moves.isStopping()) || engine.replication.hasDroppedKeys(),
         acceptsLoss(engine));
@@ -177,10 +176,7 @@ final class ClusterMember implements AutoCloseable {
     }
     IntSummaryStatistics slots =
         IntStream.range(0, Slots.COUNT)
-            .filter(
-                slot ->
-                    keyspace.shardOfSlot(slot).partition(0) instanceof Partition partition
-                        && partition.slotSize(slot) > 0)
+            .filter(slot -> keyspace.slotSize(slot) > 0)
             .summaryStatistics();
     throw CLUSTER_SEEDS.error(
         ("This new node has keys in slots %d to %d, which cluster-seeds might give to other nodes."

@@ -147,7 +147,8 @@ public final class Commands {
             new CodecCommands(engine.tables).table(),
             new TransactionCommands(engine.transactions).table(),
             new ServerCommands(engine.persistence.rdbSaver()).table(),
-            StoreCommands.TABLE,
+            new StoreCommands(engine.context.settings(), engine::cluster, engine::migrations)
+                .table(),
             new ShutdownCommands(engine.shutdown, engine.scripts).table(),
             new ScriptCommands(engine.scripts).table(),
             new FunctionCommands(engine.scripts).table(),

@@ -882,6 +882,15 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
+  /** Deletes a store with all its keys; the locks of all shards are held. */
+  public void dropStore(int database) {
+    int selected = index;
+    select(database);
+    flush(false);
+    select(selected);
+    stores.drop(database);
+  }
+
   /** Signals to clients blocked on a key that they may now be served. */
   public void ready(Entry entry) {
     if (waiters.size() > 0) {

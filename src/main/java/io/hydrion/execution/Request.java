@@ -297,7 +297,7 @@ public final class Request implements Arguments {
   }
 
   /** Whether the command means the same whichever database is selected. */
-  boolean isGlobal() {
+  public boolean isGlobal() {
     return command.keySpecs().isEmpty()
         && !command.has(CommandFlags.READONLY)
         && !command.name().equals("flushdb");
@@ -753,13 +753,23 @@ public final class Request implements Arguments {
     Transaction transaction = session.transaction();
     if (transaction == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
       boolean unused = command.route(this, (i, keyFlags) -> to.add(this, i));
+    } else {
+      forEachCommand(queued -> queued.route(to));
+    }
+  }
+
+  /** Passes on this command; for EXEC, each of the queued ones instead. */
+  public void forEachCommand(Consumer<Request> to) {
+    Transaction transaction = session.transaction();
+    if (transaction == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
+      to.accept(this);
       return;
     }
     Request queued = worker.beginNested();
     try {
       for (QueuedCommand next : transaction.commands()) {
         queued.point(next, session);
-        queued.route(to);
+        to.accept(queued);
       }
     } finally {
       worker.endNested();

@@ -227,7 +227,11 @@ public final class Replication implements AutoCloseable {
     updateServerFlags();
     RdbFileWriter.Replication replicationOffset = loading.replicationOffset();
     if (!replicationOffset.id().isEmpty()) {
-      history.restore(replicationOffset, settings.get(REPLICAOF).isEmpty(), backlogFile());
+      history.restore(
+          replicationOffset,
+          settings.get(REPLICAOF).isEmpty(),
+          !context.keyspace().stores().areAllPersisted(),
+          backlogFile());
     }
   }
 

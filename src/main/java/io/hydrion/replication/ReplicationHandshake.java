@@ -190,8 +190,9 @@ final class ReplicationHandshake {
 
   private Answer synchronize(boolean handsOver) throws IOException {
     ReplicationHistory history = replication.history();
-    boolean mayResume = history.isKept(); // otherwise nobody has counted the bytes
-    String id = mayResume ? idToResume() : "?";
+    String own = history.isKept() ? idToResume() : null; // otherwise nobody has counted the bytes
+    boolean mayResume = own != null && !history.isPartial(own);
+    String id = own != null && mayResume ? own : "?";
     String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
     LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
     String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);

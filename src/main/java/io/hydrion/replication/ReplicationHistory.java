@@ -46,6 +46,12 @@ public final class ReplicationHistory {
   /** Where the loaded files end; null once the keys belong to another stream. */
   private volatile RdbFileWriter.@Nullable Replication restored;
 
+  /**
+   * The id of the loaded files if they lack the keys of some stores; otherwise null. Their offset
+   * still tells who has newer data, but no replica may resume from there.
+   */
+  private volatile @Nullable String partialId;
+
   private volatile @Nullable Backlog backlog;
 
   /**
@@ -190,6 +196,7 @@ public final class ReplicationHistory {
     journal.follow(offset, database);
     ids = Ids.of(id);
     restored = null;
+    partialId = null;
     keep(next);
   }
 
@@ -198,9 +205,13 @@ public final class ReplicationHistory {
    * that lack only data in the file written by {@link #save}.
    *
    * @param isPrimary whether this server's own changes follow
+   * @param isPartial whether there are stores that are not persisted
    */
   synchronized void restore(
-      RdbFileWriter.Replication replicationOffset, boolean isPrimary, BacklogFile file) {
+      RdbFileWriter.Replication replicationOffset,
+      boolean isPrimary,
+      boolean isPartial,
+      BacklogFile file) {
     Backlog saved = null;
     try {
       saved = file.read(replicationOffset, this::newBacklog);
@@ -214,6 +225,7 @@ public final class ReplicationHistory {
         database,
         saved == null ? newBacklog() : saved);
     restored = replicationOffset;
+    partialId = isPartial ? replicationOffset.id() : null;
     if (isPrimary) {
       lead();
     }
@@ -223,6 +235,11 @@ public final class ReplicationHistory {
   @Nullable String restoredId() {
     RdbFileWriter.Replication place = restored;
     return place != null && place.offset() == offset() ? place.id() : null;
+  }
+
+  /** Whether this server has lost keys of a stream in a restart, so that only a full sync helps. */
+  boolean isPartial(String id) {
+    return id.equals(partialId);
   }
 
   /** Keeps no more than fits into memory: no replica will be served any more. */
@@ -305,6 +322,6 @@ public final class ReplicationHistory {
     Backlog current = backlog;
     Ids now = ids;
     boolean isSame = id.equals(now.id) || (id.equals(now.previousId) && offset <= now.previousEnd);
-    return current == null || !isSame ? null : current.open(offset);
+    return current == null || !isSame || isPartial(id) ? null : current.open(offset);
   }
 }

@@ -224,8 +224,7 @@ public final class Keyspace {
     long count = countKeys(database);
     BitSet without = hidden;
     for (int slot = without.nextSetBit(0); slot >= 0; slot = without.nextSetBit(slot + 1)) {
-      Partition partition = shardOfSlot(slot).partition(database);
-      count -= partition == null ? 0 : partition.slotSize(slot);
+      count -= slotSize(database, slot);
     }
     return Math.max(0, count);
   }
@@ -262,6 +261,26 @@ public final class Keyspace {
   /** Bytes of the index tables; for any thread. */
   public long indexBytes() {
     return sum(Partition::indexBytes);
+  }
+
+  /** The approximate number of keys in all databases; takes no lock. */
+  public long size() {
+    return sum(Partition::size);
+  }
+
+  /** The number of a slot's keys in all databases; exact under the lock of its shard. */
+  public long slotSize(int slot) {
+    long keys = 0;
+    for (int db = 0; db < databases(); db++) {
+      keys += slotSize(db, slot);
+    }
+    return keys;
+  }
+
+  /** As above, in one database. */
+  public long slotSize(int database, int slot) {
+    Partition partition = shardOfSlot(slot).partition(database);
+    return partition == null ? 0 : partition.slotSize(slot);
   }
 
   /** The approximate number of a database's keys; takes no lock. */

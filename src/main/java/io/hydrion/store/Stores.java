@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -103,6 +104,12 @@ public final class Stores {
                 && byDatabase[(int) database + (isLoaded ? capacity : 0)] != null));
   }
 
+  /** Whether database 0 is the only one. */
+  public boolean isSingle() {
+    List<NamedStore> defined = all;
+    return plain == 1 && (defined.isEmpty() || defined.getLast().database() == 0);
+  }
+
   /** How many databases there are without any store. */
   public int plain() {
     return plain;
@@ -187,12 +194,14 @@ public final class Stores {
   /**
    * A number for a new store; -1 if there is none. That of a dropped store comes last, since
    * clients may still have it in their settings.
+   *
+   * @param unused no store has ever had this number, or a higher one
    */
-  private int freeNumber() {
-    int next = Math.max(databases, FIRST_NUMBER);
+  public int freeNumber(int unused, IntPredicate isTaken) {
+    int next = Math.max(unused, FIRST_NUMBER);
     for (int i = 0; i < capacity; i++) {
       int number = (next + i) % capacity;
-      if (number >= FIRST_NUMBER && !exists(number)) {
+      if (number >= Math.max(plain, FIRST_NUMBER) && !isTaken.test(number)) {
         return number;
       }
     }
@@ -205,7 +214,10 @@ public final class Stores {
    * @throws IllegalArgumentException with a message for the client; nothing has changed then
    */
   public NamedStore create(StoreDefinition wanted) {
-    int number = wanted.number() == StoreDefinition.ANY_NUMBER ? freeNumber() : wanted.number();
+    int number =
+        wanted.number() == StoreDefinition.ANY_NUMBER
+            ? freeNumber(databases, this::exists)
+            : wanted.number();
     if (find(wanted.name()) != null) {
       throw new IllegalArgumentException("the store '" + wanted.name() + "' exists");
     } else if (number < 0) {
@@ -222,10 +234,13 @@ public final class Stores {
    * @throws IllegalArgumentException with a message for the client; nothing has changed then
    */
   public NamedStore alter(NamedStore store, StoreOptions options, boolean isNew) {
-    StoreDefinition old = store.definition();
-    StoreDefinition next = new StoreDefinition(old.name(), old.number(), options);
+    return put(store.definition().with(options), isNew);
+  }
+
+  /** As {@link #alter}, but it creates the store if there is none. */
+  public NamedStore put(StoreDefinition next, boolean isNew) {
     if (isNew) {
-      requireEmptyIfPersistenceChanges(old.number(), options);
+      requireEmptyIfPersistenceChanges(next.number(), next.options());
     }
     return define(next, false);
   }

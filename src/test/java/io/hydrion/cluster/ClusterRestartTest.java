@@ -331,7 +331,7 @@ class ClusterRestartTest {
     assertThat(server.process.waitFor()).isZero();
     server.launch();
     shell(steps.get(1), server);
-    assertThat(shell(steps.get(2), server)).contains("cluster_version:2");
+    assertThat(shell(steps.get(2), server)).contains("cluster_version:3");
   }
 
   private String shell(String commands, Server on) throws Exception {

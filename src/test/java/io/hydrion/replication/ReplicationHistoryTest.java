@@ -25,7 +25,7 @@ class ReplicationHistoryTest {
       ReplicationHistory history = engine.backend().replication().history();
       Replicas replicas = engine.backend().replication().replicas();
       BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
-      history.restore(new RdbFileWriter.Replication(0, ID, 5), true, none);
+      history.restore(new RdbFileWriter.Replication(0, ID, 5), true, false, none);
       replicas.check(true);
       assertThat(history.openFor(ID, 5)).isNotNull();
 

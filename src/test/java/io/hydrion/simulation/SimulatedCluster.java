@@ -35,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class SimulatedCluster {
+  /** The number of the store that gets writes. */
+  static final int STORE = 16;
+
   private static final long WRITE_PERIOD_MILLIS = 20;
   private static final long RECOVERY_MILLIS_MAX = 15_000;
 
@@ -42,6 +45,10 @@ final class SimulatedCluster {
   final History history = new History();
   final boolean hasLog;
   private final boolean waitsForReplicas;
+
+  /** Whether every second write goes to a store, beside one that is not persisted. */
+  private final boolean hasStores;
+
   private final SimulatedProcess operator;
 
   /** What nodes with a stale directory have lost. They take their log for complete. */
@@ -53,6 +60,7 @@ final class SimulatedCluster {
   SimulatedCluster(SimulatedProcess operator, int size, boolean hasLog, boolean waitsForReplicas) {
     this.operator = operator;
     this.hasLog = hasLog;
+    hasStores = operator.random().nextBoolean();
     this.waitsForReplicas = waitsForReplicas;
     Map<String, Host> network = new HashMap<>();
     for (int i = 1; i <= size; i++) {
@@ -62,7 +70,11 @@ final class SimulatedCluster {
   }
 
   private Config config(Host host) {
-    return Config.builder()
+    Config.Builder config = Config.builder();
+    if (hasStores) {
+      config.set("store", "kept number " + STORE).set("store", "cache number 17 persist no");
+    }
+    return config
         .port(SimulatedSockets.PORT)
         .set("dir", ".")
         .set("transport", "nio")
@@ -170,7 +182,7 @@ final class SimulatedCluster {
     History.Owner before = history.owner(slot);
     History.Owner self = new History.Owner(node, cluster.view().topology().epoch());
     var _ =
-        node.call("SET", History.key(write), "1")
+        node.call(hasStores && write % 2 == 1 ? STORE : 0, "SET", History.key(write), "1")
             .thenAccept(
                 reply -> {
                   if (!reply.startsWith("+OK")) {

@@ -100,6 +100,10 @@ final class SimulatedNode {
 
   /** Sends a command as a client on the same host. The reply is RESP, and may never come. */
   CompletableFuture<String> call(String... command) {
+    return call(0, command);
+  }
+
+  CompletableFuture<String> call(int database, String... command) {
     CompletableFuture<String> reply = new CompletableFuture<>();
     RespWriter request = new RespWriter();
     request.array(command.length);
@@ -110,6 +114,7 @@ final class SimulatedNode {
               if (process().sockets.accept(host.ip, pushed -> {})
                   instanceof LocalConnection client) {
                 client.session().cluster().setDirect(true);
+                client.session().selectDatabase(database);
                 var _ =
                     client
                         .call(request.toBytes())
@@ -129,17 +134,19 @@ final class SimulatedNode {
       if (!shard.tryLock()) {
         return null;
       }
-      Partition partition = shard.partition(0);
-      if (partition != null && partition.slotSize(slot) > 0) {
-        long cursor = 0;
-        do {
-          cursor =
-              partition.scan(
-                  slot,
-                  cursor,
-                  new Entry(),
-                  key -> History.find(Bytes.string(key.copyKey()), found));
-        } while (cursor != 0);
+      for (int database : new int[] {0, SimulatedCluster.STORE}) {
+        Partition partition = shard.partition(database);
+        if (partition != null && partition.slotSize(slot) > 0) {
+          long cursor = 0;
+          do {
+            cursor =
+                partition.scan(
+                    slot,
+                    cursor,
+                    new Entry(),
+                    key -> History.find(Bytes.string(key.copyKey()), found));
+          } while (cursor != 0);
+        }
       }
       shard.unlock();
     }

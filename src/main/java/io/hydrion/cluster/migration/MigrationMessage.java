@@ -43,7 +43,19 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     STREAM(9),
 
     /** A primary that stops asks a replica to take over. The answer is empty, or says why not. */
-    SUCCEED(10);
+    SUCCEED(10),
+
+    /**
+     * The node whose id is the body asks for the stores of its topology. The answer is their
+     * revision.
+     */
+    STORES(11),
+
+    /**
+     * Asks for keys outside database 0 in the slot that stands for the number of the move. The
+     * answer is empty, or the number of a database.
+     */
+    KEYS_LEFT(12);
 
     private final int id;
 

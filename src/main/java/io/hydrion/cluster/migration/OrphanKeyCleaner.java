@@ -4,7 +4,6 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.Partition;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.stream.IntStream;
@@ -26,11 +25,7 @@ final class OrphanKeyCleaner {
   private static BitSet withKeys(MigrationContext server, IntStream slots) {
     Keyspace keyspace = server.context().keyspace();
     BitSet found = new BitSet();
-    slots.forEach(
-        slot -> {
-          Partition partition = keyspace.shardOfSlot(slot).partition(0);
-          found.set(slot, partition != null && partition.slotSize(slot) > 0);
-        });
+    slots.filter(slot -> keyspace.slotSize(slot) > 0).forEach(found::set);
     return found;
   }
 

@@ -2,11 +2,14 @@ package io.hydrion.cluster.migration;
 
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.replication.BacklogReader;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +45,9 @@ public final class SlotExport {
   private static final long CATCH_UP_NANOS_MAX = 600_000_000_000L;
   private static final long WAIT_NANOS = 200_000;
 
+  /** Why a move begins again. */
+  static final String STORES_CHANGED = "the stores have changed meanwhile";
+
   /** The stage of a move. */
   public enum State {
     COPYING,
@@ -60,6 +66,9 @@ public final class SlotExport {
   private volatile boolean isAborted;
   private volatile long sent;
   private @Nullable BacklogReader tail;
+
+  /** The stores that both nodes had when the move began. */
+  private List<StoreDefinition> stores = List.of();
 
   /** The position in the event store up to which the new node has the events. */
   private long eventPosition;
@@ -115,6 +124,7 @@ public final class SlotExport {
       if (isFirst) {
         warmUp();
       }
+      compareStores();
       copy();
       worked = true;
     } catch (CancellationException e) {
@@ -152,6 +162,18 @@ public final class SlotExport {
       throw new IOException(error);
     }
     ask(MigrationMessage.of(Kind.LEARN, id), ANSWER_MILLIS);
+  }
+
+  /** If the new node drops a store after this, it finds its slots incomplete. */
+  private void compareStores() throws IOException {
+    String revision = server.cluster().stores().awaitInStep();
+    stores = server.context().keyspace().stores().definitions();
+    if (!revision.isEmpty()) {
+      byte[] theirs = ask(MigrationMessage.of(Kind.STORES, server.cluster().id()), ANSWER_MILLIS);
+      if (!revision.equals(Bytes.string(theirs))) {
+        throw new IOException(STORES_CHANGED);
+      }
+    }
   }
 
   private void copy() throws IOException {
@@ -257,6 +279,9 @@ public final class SlotExport {
     long began = server.context().clock().nanos();
     server.cluster().beginSwitchover(slots);
     try {
+      if (!stores.equals(server.context().keyspace().stores().definitions())) {
+        throw new IOException(STORES_CHANGED);
+      }
       send(changes, filter, changes.behind());
       if (isUnsettled) {
         settle(); // the last changes were acknowledged to clients too
@@ -289,9 +314,9 @@ public final class SlotExport {
     }
   }
 
-  private void ask(MigrationMessage message, long timeoutMillis) throws IOException {
+  private byte[] ask(MigrationMessage message, long timeoutMillis) throws IOException {
     try {
-      server
+      return server
           .quorum()
           .ask(to, message.toBytes(), timeoutMillis)
           .get(timeoutMillis, TimeUnit.MILLISECONDS);

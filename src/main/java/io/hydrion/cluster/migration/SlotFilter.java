@@ -5,6 +5,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -34,6 +35,12 @@ final class SlotFilter implements RecordedCommands.Target {
 
   /** Where the next command begins. */
   private int next;
+
+  /** The database of the stream's commands. The stream names it first after a snapshot. */
+  private long database;
+
+  /** That of the commands that have been passed on; negative: not known. */
+  private long sentDatabase = -1;
 
   SlotFilter(ServerContext context, BitSet slots, Disk.Output out) {
     this.slots = slots;
@@ -76,10 +83,17 @@ final class SlotFilter implements RecordedCommands.Target {
     next = after;
     if (UPHEAVALS.contains(request.command().name())) {
       throw new IOException("all keys have been replaced or deleted");
+    } else if (request.command().name().equals("select")) {
+      database = request.longAt(1);
     }
     boolean[] isWanted = {false};
     request.route((each, i) -> isWanted[0] |= slots.get(each.slot(i)));
     if (isWanted[0] && !request.command().has(CommandFlags.PUBSUB)) {
+      if (sentDatabase != database) {
+        sentDatabase = database;
+        byte[] select = RespWriter.command("SELECT", Long.toString(database));
+        out.write(select, 0, select.length);
+      }
       out.write(buffer, from, after - from);
     }
   }

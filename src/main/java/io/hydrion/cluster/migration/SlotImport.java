@@ -8,6 +8,8 @@ import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
@@ -133,7 +135,8 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, SUCCEED, LEARN, STREAM -> throw new IOException("not about a move");
+      case CEDE, SUCCEED, LEARN, STREAM, STORES, KEYS_LEFT ->
+          throw new IOException("not about a move");
     }
   }
 
@@ -147,6 +150,15 @@ final class SlotImport {
     applier.receive(commands, 0, commands.length);
     if (applier.hasFailed()) {
       throw new IOException("a command has failed here");
+    }
+    Keyspace keyspace = server.context().keyspace();
+    for (NamedStore store : keyspace.stores().all()) {
+      int database = store.database();
+      if (!store.isWithinLimit()
+          && slots.stream().anyMatch(slot -> keyspace.slotSize(database, slot) > 0)
+          && !server.eviction().makeRoom(worker, database, 0)) {
+        throw new IOException("the store '" + store.definition().name() + "' is full");
+      }
     }
   }
 

@@ -15,8 +15,9 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
-import io.hydrion.store.Partition;
+import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
@@ -71,6 +72,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** How long a primary that stops waits for a replica. Containers are killed after ten seconds. */
   private static final long STOP_MILLIS = 6000;
+
+  /** How long another node has to answer a question about stores. */
+  private static final long STORES_MILLIS = 5000;
 
   /** Refusals that pass: other moves end, and the topology reaches the other node. */
   private static final String BUSY = "too many slots are on their way";
@@ -231,14 +235,47 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private boolean hasKeys(int slot) {
-    Partition partition = server.context().keyspace().shardOfSlot(slot).partition(0);
-    return partition != null && partition.slotSize(slot) > 0;
+    return server.context().keyspace().slotSize(slot) > 0;
   }
 
   /** Whether another primary has a slot, or has had it since this one. */
   private static boolean isElsewhere(Topology topology, String primary, int slot) {
     Node owner = topology.owner(slot);
     return owner == null ? topology.copies(primary).stale().get(slot) : !owner.id().equals(primary);
+  }
+
+  /** Why a slot cannot be taken from its owner yet, as an error reply; null: it can. Blocks. */
+  public @Nullable String refuseToLeaveKeys(Node owner, int slot) {
+    byte[] question = new MigrationMessage(Kind.KEYS_LEFT, slot, Bytes.EMPTY).toBytes();
+    try {
+      byte[] database = server.quorum().ask(owner.id(), question, STORES_MILLIS).join();
+      return database.length == 0
+          ? null
+          : "ERR %s still has keys of hash slot %d in database %s: SELECT that there, and MIGRATE them"
+              .formatted(owner.info().address(), slot, Bytes.string(database));
+    } catch (CompletionException e) {
+      return "ERR "
+          + owner.info().address()
+          + " does not tell whether it still has keys of hash slot "
+          + slot;
+    }
+  }
+
+  /** Waits until all nodes that answer have this node's stores, or know that they lack some. */
+  public void spreadStores() {
+    byte[] question = MigrationMessage.of(Kind.STORES, cluster.id()).toBytes();
+    Stream<CompletableFuture<byte[]>> others =
+        cluster.view().topology().nodes().stream()
+            .filter(node -> !node.hasFailed() && !node.id().equals(cluster.id()))
+            .map(node -> server.quorum().ask(node.id(), question, STORES_MILLIS));
+    CompletableFuture<Void> answers =
+        CompletableFuture.allOf(others.toArray(CompletableFuture<?>[]::new));
+    try {
+      String unused = cluster.stores().awaitInStep();
+    } catch (IOException e) {
+      LOG.warn("This node has yet to apply a change of the stores");
+    }
+    answers.exceptionally(failure -> null).join(); // the leader tells such a node
   }
 
   /** Asks the event store of a node. */
@@ -301,11 +338,38 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
         return cluster.learn(message.from()).thenApply(done -> new byte[0]);
+      } else if (message.kind() == Kind.STORES) {
+        return cluster
+            .learn(message.from())
+            .thenApplyAsync(
+                done -> storesRevision(),
+                task -> Thread.ofPlatform().daemon().name("hydrion-stores").start(task));
+      } else if (message.kind() == Kind.KEYS_LEFT) {
+        return CompletableFuture.completedFuture(
+            keysLeft(Math.clamp(message.move(), 0, Slots.COUNT - 1)));
       }
       return importOf(message).answer(message);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
+  }
+
+  private byte[] storesRevision() {
+    try {
+      return Bytes.of(cluster.stores().awaitInStep());
+    } catch (IOException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  private byte[] keysLeft(int slot) {
+    Keyspace keyspace = server.context().keyspace();
+    for (int database = 1; database < keyspace.databases(); database++) {
+      if (keyspace.slotSize(database, slot) > 0) {
+        return Bytes.of(Integer.toString(database));
+      }
+    }
+    return Bytes.EMPTY;
   }
 
   private CompletableFuture<byte[]> switchOver(String replica) {
@@ -597,7 +661,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       next.run(done.get() == 0);
       return true;
     } catch (IOException e) {
-      if (List.of(BUSY, NOT_THE_OWNER).contains(OsErrors.reason(e))
+      if (List.of(BUSY, NOT_THE_OWNER, SlotExport.STORES_CHANGED).contains(OsErrors.reason(e))
           && now() < untilMillis
           && !cluster.isClosed()
           && cluster.owns(cluster.id(), move.slots())) {

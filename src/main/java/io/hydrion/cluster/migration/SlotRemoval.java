@@ -33,28 +33,25 @@ public final class SlotRemoval {
   /** Removes all keys of some slots, as long as a condition holds for the slot. */
   public void removeAll(BitSet slots, IntPredicate isUnwanted) {
     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
-      long cursor = 0;
-      while (hasKeys(slot) && isUnwanted.test(slot)) {
-        cursor = removeSome(slot, cursor);
-        // On a single core, clients would otherwise wait for the end of a time slice.
-        Thread.yield();
+      for (int database = 0; database < keyspace.databases(); database++) {
+        long cursor = 0;
+        while (keyspace.slotSize(database, slot) > 0 && isUnwanted.test(slot)) {
+          cursor = removeSome(database, slot, cursor);
+          // On a single core, clients would otherwise wait for the end of a time slice.
+          Thread.yield();
+        }
       }
     }
   }
 
-  private boolean hasKeys(int slot) {
-    Partition partition = keyspace.shardOfSlot(slot).partition(0);
-    return partition != null && partition.slotSize(slot) > 0;
-  }
-
   /** Returns the cursor for the next step, which must not search the emptied buckets again. */
-  private long removeSome(int slot, long cursor) {
+  private long removeSome(int database, int slot, long cursor) {
     Shard shard = keyspace.shardOfSlot(slot);
     List<byte[]> keys = new ArrayList<>();
     worker.readClock();
     executor.begin(worker, shard.index());
     try {
-      Partition partition = shard.partition(0);
+      Partition partition = shard.partition(database);
       if (partition == null || partition.slotSize(slot) == 0) {
         return 0;
       }
@@ -63,7 +60,7 @@ public final class SlotRemoval {
         cursor = partition.scan(slot, cursor, entry, found -> keys.add(found.copyKey()));
       } while (cursor != 0 && keys.size() < KEYS_PER_STEP);
       Database db = worker.request().db();
-      db.select(0);
+      db.select(database);
       for (byte[] key : keys) {
         if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
           db.signalMoved(entry);

@@ -11,7 +11,10 @@ public record ClusterVersions(int oldest, int newest) {
   /** Adds {@link Node#departureOffset}. */
   static final int DEPARTURE_OFFSETS = 2;
 
-  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, DEPARTURE_OFFSETS);
+  /** Adds the {@link StoreCatalog}, and the messages about stores and databases. */
+  public static final int STORES = 3;
+
+  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, STORES);
 
   public ClusterVersions {
     if (oldest < FIRST || newest < oldest) {

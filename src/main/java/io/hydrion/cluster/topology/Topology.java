@@ -47,6 +47,9 @@ public final class Topology {
   private final Map<String, UnownedSlots> copies;
   private final Map<String, String> shared;
 
+  /** Parsed when it is first needed. */
+  private volatile @Nullable StoreCatalog stores;
+
   private Topology(
       long epoch,
       Map<String, Node> nodes,
@@ -195,6 +198,16 @@ public final class Topology {
   /** The users and settings of all nodes, see {@code SharedState}, and the {@link #version}. */
   public Map<String, String> shared() {
     return shared;
+  }
+
+  /** The named stores of all nodes. */
+  public StoreCatalog stores() {
+    StoreCatalog parsed = stores;
+    if (parsed == null) {
+      parsed = new StoreCatalog(shared);
+      stores = parsed;
+    }
+    return parsed;
   }
 
   Topology withoutShared() {
@@ -405,6 +418,11 @@ public final class Topology {
       }
       if (!change.values().getOrDefault(VERSION, "1").matches("[1-9][0-9]{0,8}")) {
         throw new ChangeRefusedException("ERR Not a cluster version");
+      }
+      try {
+        var unused = new StoreCatalog(change.values());
+      } catch (IllegalArgumentException e) {
+        throw new ChangeRefusedException("ERR Not a store: " + e.getMessage());
       }
       shared.putAll(change.values());
       if (sharedBytes(shared) > SHARED_MAX) {

@@ -14,6 +14,7 @@ import io.hydrion.command.Offload;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -402,8 +403,7 @@ public final class ClusterCommands {
       Shard shard = request.keyspace().shardOfSlot(slot);
       request.beginStep(shard.index());
       try {
-        Partition partition = shard.partition(0);
-        out.integer(partition == null ? 0 : partition.slotSize(slot));
+        out.integer(request.keyspace().slotSize(request.db().index(), slot));
       } finally {
         request.endStep(shard.index());
       }
@@ -422,7 +422,7 @@ public final class ClusterCommands {
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());
     try {
-      Partition partition = shard.partition(0);
+      Partition partition = shard.partition(request.db().index());
       if (partition != null && most > 0) {
         long cursor = 0;
         do {
@@ -557,7 +557,7 @@ public final class ClusterCommands {
   }
 
   private static void flushSlots(Cluster cluster, Request request, RespWriter out) {
-    if (request.keyspace().size(0) > 0) {
+    if (request.keyspace().size() > 0) {
       throw new CommandError("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
     }
     BitSet own = cluster.view().topology().slots(cluster.id());
@@ -614,7 +614,7 @@ public final class ClusterCommands {
     } else if (self != null
         && self.isPrimary()
         && (!cluster.view().topology().slots(self.id()).isEmpty()
-            || request.keyspace().size(0) > 0)) {
+            || request.keyspace().size() > 0)) {
       out.error("ERR To set a master the node must be empty and without assigned slots.");
     } else {
       change(cluster, request, out, new TopologyChange.Replicate(cluster.id(), node.id()));
@@ -668,12 +668,12 @@ public final class ClusterCommands {
     if (request.argc() > 3
         || (request.argc() == 3 && !request.is(2, "hard") && !request.is(2, "soft"))) {
       out.error(Errors.SYNTAX);
-    } else if (isPrimary && request.keyspace().size(0) > 0) {
+    } else if (isPrimary && request.keyspace().size() > 0) {
       out.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
     } else {
       boolean hasOnlyCopy =
           !isPrimary
-              && request.keyspace().size(0) > 0
+              && request.keyspace().size() > 0
               && !(replication.link() instanceof PrimaryLink link && link.isUp() && cluster.isUp());
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
@@ -706,8 +706,14 @@ public final class ClusterCommands {
     if (error != null) {
       throw new CommandError(error);
     } else if (!wasPrimary) { // its keys were its primary's
-      request.db().flush(false);
-      Effects unused = request.effect(1).word("FLUSHDB");
+      Database db = request.db();
+      int selected = db.index();
+      for (int i = 0; i < request.keyspace().databases(); i++) {
+        db.select(i);
+        db.flush(false);
+      }
+      db.select(selected);
+      Effects unused = request.effect(1).word("FLUSHALL");
     }
     out.ok();
   }
@@ -771,13 +777,12 @@ public final class ClusterCommands {
   }
 
   /** Ends the move of a slot; all nodes may be told, and only the first one changes anything. */
-  private static void give(Cluster cluster, Request request, int slot, RespWriter out) {
+  private void give(Cluster cluster, Request request, int slot, RespWriter out) {
     Node to = knownNode(cluster, request, 4);
     Node owner = cluster.view().topology().owner(slot);
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());
-    Partition partition = shard.partition(0);
-    boolean hasKeys = partition != null && partition.slotSize(slot) > 0;
+    boolean hasKeys = request.keyspace().slotSize(slot) > 0;
     request.endStep(shard.index());
     if (!to.isPrimary()) {
       out.error("ERR Target node is not a master");
@@ -798,7 +803,23 @@ public final class ClusterCommands {
     } else {
       BitSet slots = new BitSet();
       slots.set(slot);
-      change(cluster, request, out, new TopologyChange.Assign(slots, to.id(), true));
+      TopologyChange assign = new TopologyChange.Assign(slots, to.id(), true);
+      // Tools move the keys of database 0, and then tell the new owner first.
+      Node source =
+          owner == null
+                  || owner.hasFailed()
+                  || owner.equals(to)
+                  || cluster.view().isSelf(owner)
+                  || request.keyspace().stores().isSingle()
+              ? null
+              : owner;
+      Offload.replyOk(
+          request,
+          out,
+          () -> {
+            String refusal = source == null ? null : moves().refuseToLeaveKeys(source, slot);
+            return refusal == null ? cluster.change(assign) : refusal;
+          });
     }
   }
 }

@@ -7,7 +7,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Partition;
 import io.hydrion.util.Slots;
 import java.util.Comparator;
 import java.util.List;
@@ -92,11 +91,7 @@ final class SlotStats {
     Node self = view.self();
     String primary = self == null ? null : self.primary();
     return view.topology().slots(primary == null ? cluster.id() : primary).stream()
-        .mapToObj(
-            slot -> {
-              Partition partition = request.keyspace().shardOfSlot(slot).partition(0);
-              return new Count(slot, partition == null ? 0 : partition.slotSize(slot));
-            });
+        .mapToObj(slot -> new Count(slot, request.keyspace().slotSize(slot)));
   }
 
   private static void write(List<Count> counts, RespWriter out) {

@@ -316,7 +316,9 @@ public final class ConnectionCommands {
   }
 
   private static void select(Request request, RespWriter out) {
-    if (request.settings().get(CLUSTER_ENABLED) && request.isLong(1) && request.longAt(1) != 0) {
+    if (GenericCommands.isClusterOfOneDatabase(request)
+        && request.isLong(1)
+        && request.longAt(1) != 0) {
       throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
     int index = GenericCommands.databaseAt(request, 1);

@@ -158,6 +158,11 @@ public final class GenericCommands {
     }
   }
 
+  /** Whether SELECT and MOVE are refused, as in Redis Cluster. */
+  public static boolean isClusterOfOneDatabase(Request request) {
+    return request.settings().get(CLUSTER_ENABLED) && request.keyspace().stores().isSingle();
+  }
+
   /** The database that an argument names, by its number or as a store. */
   public static int databaseAt(Request request, int i) {
     if (!request.isLong(i)
@@ -218,7 +223,7 @@ public final class GenericCommands {
 
   /** A key has the same slot, and so the same shard, in every database: one lock is enough. */
   private static void move(Request request, RespWriter out) {
-    if (request.settings().get(CLUSTER_ENABLED)) {
+    if (isClusterOfOneDatabase(request)) {
       throw new CommandError("ERR MOVE is not allowed in cluster mode");
     }
     int to = databaseAt(request, 2);

@@ -168,6 +168,16 @@ public final class ReplicationCommands {
       out.ok();
       return;
     } else if (request.argc() == 3
+        && request.is(1, "cluster-database")
+        && request.session().peer() == Session.Peer.NODE) {
+      long database = request.integer(2);
+      if (database < 0 || database >= request.keyspace().stores().capacity()) {
+        throw new CommandError(Errors.DB_INDEX);
+      }
+      request.session().selectDatabase((int) database);
+      out.ok();
+      return;
+    } else if (request.argc() == 3
         && request.is(1, "cluster-notifications")
         && request.session().peer() == Session.Peer.NODE) {
       context.pubSub().addRelay(request.session());

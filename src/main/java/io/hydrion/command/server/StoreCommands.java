@@ -2,16 +2,22 @@ package io.hydrion.command.server;
 
 import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.commandspec.CommandFlags.ALL_SHARDS;
+import static io.hydrion.commandspec.CommandFlags.MAY_REPLICATE;
 import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
 import static io.hydrion.commandspec.CommandFlags.STALE;
 import static io.hydrion.commandspec.CommandFlags.WRITE;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
 
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.ClusterStores;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.config.Settings;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
@@ -25,8 +31,12 @@ import io.hydrion.store.Stores;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** STORE.*: databases with a name and settings of their own. */
 public final class StoreCommands {
@@ -34,43 +44,83 @@ public final class StoreCommands {
       " [MAXMEMORY bytes] [POLICY policy] [TTL seconds] [ENGINE engine] [MAXDISK disk-bytes]"
           + " [COMPRESSION codec] [PERSIST yes-or-no]";
 
-  private static final int CHANGES = WRITE | ADMIN | NOSCRIPT | ALL_SHARDS;
   private static final int WORDS_MAX = 32;
   private static final int WORD_LENGTH_MAX = 1024;
 
-  public static final List<CommandDefinition> TABLE =
-      List.of(
-          row("STORE.CREATE", -2, "server", "1.0.0", CHANGES, "name [NUMBER database]" + OPTIONS)
-              .complexity("O(N), N = stores")
-              .summary("Creates a named store, and returns the number of its database.")
-              .run(StoreCommands::create),
-          row("STORE.ALTER", -4, "server", "1.0.0", CHANGES, "name" + OPTIONS)
-              .complexity("O(N), N = stores")
-              .summary("Changes settings of a named store.")
-              .run(StoreCommands::alter),
-          row("STORE.DROP", 2, "server", "1.0.0", CHANGES, "name")
-              .complexity("O(N), N = keys of the store")
-              .summary("Deletes a named store with all its keys.")
-              .run(StoreCommands::drop),
-          row("STORE.LIST", 1, "server", "1.0.0", STALE, "")
-              .acl("keyspace")
-              .complexity("O(N), N = stores")
-              .summary("Lists the names and numbers of the stores.")
-              .run(StoreCommands::list),
-          row("STORE.INFO", 2, "server", "1.0.0", STALE, "name")
-              .acl("keyspace")
-              .tips("nondeterministic_output")
-              .complexity("O(1)")
-              .summary("Returns the settings and statistics of a store.")
-              .run(StoreCommands::info),
+  private final boolean isClustered;
+  private final Supplier<@Nullable Cluster> cluster;
+  private final Supplier<@Nullable SlotMigrations> migrations;
+
+  public StoreCommands(
+      Settings settings,
+      Supplier<@Nullable Cluster> cluster,
+      Supplier<@Nullable SlotMigrations> migrations) {
+    isClustered = settings.get(CLUSTER_ENABLED);
+    this.cluster = cluster;
+    this.migrations = migrations;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    // In a cluster they change the topology, which a replica may do too.
+    int changes = (isClustered ? MAY_REPLICATE : WRITE) | ADMIN | NOSCRIPT | ALL_SHARDS;
+    return List.of(
+        row("STORE.CREATE", -2, "server", "1.0.0", changes, "name [NUMBER database]" + OPTIONS)
+            .acl("write")
+            .complexity("O(N), N = stores")
+            .summary("Creates a named store, and returns the number of its database.")
+            .run(this::create),
+        row("STORE.ALTER", -4, "server", "1.0.0", changes, "name" + OPTIONS)
+            .acl("write")
+            .complexity("O(N), N = stores")
+            .summary("Changes settings of a named store.")
+            .run(this::alter),
+        row("STORE.DROP", 2, "server", "1.0.0", changes, "name")
+            .acl("write")
+            .complexity("O(N), N = keys of the store")
+            .summary("Deletes a named store with all its keys.")
+            .run(this::drop),
+        row("STORE.LIST", 1, "server", "1.0.0", STALE, "")
+            .acl("keyspace")
+            .complexity("O(N), N = stores")
+            .summary("Lists the names and numbers of the stores.")
+            .run(StoreCommands::list),
+        row("STORE.INFO", 2, "server", "1.0.0", STALE, "name")
+            .acl("keyspace")
+            .tips("nondeterministic_output")
+            .complexity("O(1)")
+            .summary("Returns the settings and statistics of a store.")
+            .run(StoreCommands::info),
           row("STORE.FILTER", 3, "server", "1.0.0", STALE, "name key")
               .acl("keyspace", "dangerous")
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
               .run(StoreCommands::filter));
+  }
 
-  private StoreCommands() {}
+  /** Whether the cluster decides on a change. Its primaries log what has been decided. */
+  private boolean isForCluster(Request request) {
+    return isClustered && !request.isReplaying();
+  }
+
+  /** Changes the stores of all nodes; the change returns its reply. */
+  private void inCluster(Request request, Function<ClusterStores, Consumer<RespWriter>> change) {
+    if (!request.mayBlock()) {
+      throw new CommandError("ERR the stores of a cluster cannot be changed in a transaction");
+    }
+    AtomicReference<Consumer<RespWriter>> reply = new AtomicReference<>();
+    request.await(
+        () -> {
+          try {
+            reply.set(checked(() -> change.apply(requireNonNull(cluster.get()).stores())));
+            requireNonNull(migrations.get()).spreadStores();
+          } catch (CommandError e) {
+            reply.set(out -> out.error(e.getMessage()));
+          }
+        },
+        (then, out) -> requireNonNull(reply.get()).accept(out));
+  }
 
   private static List<String> words(Request request, int from) {
     return IntStream.range(from, Math.min(request.argc(), WORDS_MAX + from + 1))
@@ -94,16 +144,39 @@ public final class StoreCommands {
     return store;
   }
 
-  private static void create(Request request, RespWriter out) {
+  private void create(Request request, RespWriter out) {
+    StoreDefinition wanted = checked(() -> StoreDefinition.of(words(request, 1)));
+    if (isForCluster(request)) {
+      inCluster(
+          request,
+          stores -> {
+            int number = stores.create(wanted);
+            return reply -> reply.integer(number);
+          });
+      return;
+    }
     Stores stores = request.keyspace().stores();
-    NamedStore store = checked(() -> stores.create(StoreDefinition.of(words(request, 1))));
+    boolean isOfCluster = request.isReplaying() && wanted.id() != StoreDefinition.NO_ID;
+    NamedStore store =
+        checked(() -> isOfCluster ? stores.put(wanted, false) : stores.create(wanted));
     List<String> command = store.definition().command();
     command.forEach(request.effect(command.size())::word);
     request.countChanges(1);
     out.integer(store.database());
   }
 
-  private static void alter(Request request, RespWriter out) {
+  private void alter(Request request, RespWriter out) {
+    if (isForCluster(request)) {
+      String name = request.text(1, WORD_LENGTH_MAX);
+      List<String> options = words(request, 2);
+      inCluster(
+          request,
+          stores -> {
+            stores.alter(name, options);
+            return RespWriter::ok;
+          });
+      return;
+    }
     NamedStore store = named(request);
     StoreOptions options = checked(() -> store.options().with(words(request, 2)));
     NamedStore unused =
@@ -112,17 +185,22 @@ public final class StoreCommands {
     out.ok();
   }
 
-  private static void drop(Request request, RespWriter out) {
+  private void drop(Request request, RespWriter out) {
+    if (isForCluster(request)) {
+      String name = request.text(1, WORD_LENGTH_MAX);
+      inCluster(
+          request,
+          stores -> {
+            stores.drop(name);
+            return RespWriter::ok;
+          });
+      return;
+    }
     int number = named(request).database();
     if (number == 0) {
       throw new CommandError("ERR the default store cannot be dropped");
     }
-    Database db = request.db();
-    int selected = db.index();
-    db.select(number);
-    db.flush(false);
-    db.select(selected);
-    request.keyspace().stores().drop(number);
+    request.db().dropStore(number);
     request.countChanges(1);
     out.ok();
   }

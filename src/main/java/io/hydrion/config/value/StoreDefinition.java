@@ -8,12 +8,17 @@ import java.util.stream.Stream;
  * A named store as STORE.CREATE, the configuration and snapshots describe it.
  *
  * @param number its database; {@link #ANY_NUMBER} if the server is to choose one
+ * @param id tells a store of a cluster from earlier ones with its name or number; or {@link #NO_ID}
  */
-public record StoreDefinition(String name, int number, StoreOptions options) {
+public record StoreDefinition(String name, int number, StoreOptions options, long id) {
   /** The name of database 0. */
   public static final String DEFAULT_NAME = "default";
 
   public static final int ANY_NUMBER = -1;
+  public static final long NO_ID = 0;
+
+  /** Ids are below this. */
+  public static final long ID_LIMIT = 1_000_000_000_000_000_000L;
 
   /** The most characters of a name. */
   public static final int NAME_MAX = 64;
@@ -38,6 +43,19 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
     }
   }
 
+  public StoreDefinition(String name, int number, StoreOptions options) {
+    this(name, number, options, NO_ID);
+  }
+
+  /** The same store with other options. */
+  public StoreDefinition with(StoreOptions next) {
+    return new StoreDefinition(name, number, next, id);
+  }
+
+  public StoreDefinition withId(long next) {
+    return new StoreDefinition(name, number, options, next);
+  }
+
   /** Whether a store can have this name. */
   public static boolean isName(String text) {
     return text.length() <= NAME_MAX && text.matches("[A-Za-z][\\w.-]*");
@@ -52,8 +70,13 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
     String name = words.getFirst();
     int number = name.equals(DEFAULT_NAME) ? 0 : ANY_NUMBER;
     List<String> options = new ArrayList<>();
+    long id = NO_ID;
     for (int i = 1; i < words.size(); i += 2) {
-      if (!words.get(i).equalsIgnoreCase("number")) {
+      if (words.get(i).equals("id")
+          && i + 1 < words.size()
+          && words.get(i + 1).matches("\\d{1,18}")) {
+        id = Long.parseLong(words.get(i + 1));
+      } else if (!words.get(i).equalsIgnoreCase("number")) {
         options.addAll(words.subList(i, Math.min(i + 2, words.size())));
       } else if (i + 1 < words.size() && words.get(i + 1).matches("\\d{1,9}")) {
         number = Integer.parseInt(words.get(i + 1));
@@ -61,7 +84,7 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
         throw new IllegalArgumentException("NUMBER must be the number of a database");
       }
     }
-    return new StoreDefinition(name, number, StoreOptions.PLAIN.with(options));
+    return new StoreDefinition(name, number, StoreOptions.PLAIN.with(options), id);
   }
 
   /** Parses {@link #text}. */
@@ -73,6 +96,9 @@ public record StoreDefinition(String name, int number, StoreOptions options) {
   public List<String> words() {
     List<String> words = new ArrayList<>(List.of(name, "number", Integer.toString(number)));
     words.addAll(options.words());
+    if (id != NO_ID) {
+      words.addAll(List.of("id", Long.toString(id)));
+    }
     return words;
   }
 

@@ -116,11 +116,9 @@ public final class SnapshotService {
     replicationOffset = value;
   }
 
-  /** The current replication offset; none if nobody follows it, or the files lack some keys. */
+  /** The current replication offset; none if nobody follows it. */
   Replication replicationOffset() {
-    return context.keyspace().stores().areAllPersisted()
-        ? replicationOffset.get()
-        : Replication.NONE;
+    return replicationOffset.get();
   }
 
   /** Whether a snapshot is being made for the server's own files. */
@@ -272,7 +270,7 @@ public final class SnapshotService {
               at[0] = replicationOffset.get();
             });
     assert snapshot != null : "more snapshots than there are rights to";
-    snapshot.setReplicationOffset(snapshot.isPartial() ? Replication.NONE : at[0]);
+    snapshot.setReplicationOffset(at[0]);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
   }

@@ -241,11 +241,6 @@ public final class Snapshot {
     return stores;
   }
 
-  /** Whether it lacks the keys of some stores, so that nobody can continue from its offset. */
-  public boolean isPartial() {
-    return !omitted.isEmpty();
-  }
-
   /** The RDB version that the file needs. */
   public int version() {
     return version;

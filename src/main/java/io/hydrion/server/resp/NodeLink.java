@@ -78,6 +78,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   // How the other node runs the next command.
   private @Nullable AclRules rules;
   private long sentEpoch;
+
+  /** Negative: not known. */
+  private int database;
+
   private ClusterState.Acks acks = ClusterState.Acks.DEFAULT;
 
   private volatile boolean isClosed;
@@ -165,6 +169,14 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         sentEpoch = epoch;
         add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
       }
+      if (caller.database() != database) {
+        // Unlike SELECT, this needs no permission, and works before the other node has the store.
+        add(
+            command("REPLCONF", "cluster-database", Integer.toString(caller.database())),
+            1,
+            this::checkAccepted);
+      }
+      database = caller.selects() ? -1 : caller.database();
       add(commands, count, then);
       planFlush();
     }

@@ -1,0 +1,366 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.ClusterVersions;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.StoreCatalog;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.config.value.StoreOptions;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.Worker;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicies;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+
+/**
+ * Changes the stores of the cluster, and makes those of this node equal to them. Methods that
+ * change them wait for the cluster, and fail with a {@link CommandError} or an {@link
+ * IllegalArgumentException}. Thread-safe.
+ */
+public final class ClusterStores {
+  /*
+   * The topology decides which stores there are. A primary applies that to its own stream, from
+   * which its log and its replicas get it. Keys are deleted only for a tombstone with the id of
+   * their store: that the topology lacks a store proves nothing, so the node offers it instead.
+   */
+
+  static final long CHECK_MILLIS = 250;
+  private static final int ATTEMPTS_MAX = 20;
+
+  /** How long a node that is asked for its stores waits for its primary's stream, or a lease. */
+  private static final long CATCH_UP_MILLIS = 2000;
+
+  private static final long WAIT_NANOS = 2_000_000;
+
+  private final Cluster cluster;
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final Stores stores;
+
+  /** The {@code store} statements of the configuration that the cluster has yet to get. */
+  private final List<StoreDefinition> declared;
+
+  private final AtomicBoolean isApplying = new AtomicBoolean();
+  private volatile List<String> problems = List.of();
+
+  ClusterStores(Cluster cluster, ServerContext context, CommandExecutor executor) {
+    this.cluster = cluster;
+    this.context = context;
+    this.executor = executor;
+    stores = context.keyspace().stores();
+    declared = new CopyOnWriteArrayList<>(context.settings().declaredStores());
+  }
+
+  private StoreCatalog catalog() {
+    return cluster.view().topology().stores();
+  }
+
+  // ---- changing the cluster's stores
+
+  /** STORE.CREATE; returns the number. */
+  public int create(StoreDefinition wanted) {
+    catchUp();
+    int[] number = {0};
+    change(
+        catalog -> {
+          StoreDefinition store = created(catalog, wanted);
+          number[0] = store.number();
+          return catalog.put(store);
+        });
+    return number[0];
+  }
+
+  /** STORE.ALTER, with the names and values of options. */
+  public void alter(String name, List<String> options) {
+    catchUp();
+    change(
+        catalog -> {
+          StoreDefinition old = named(catalog, name);
+          return catalog.put(altered(old, old.options().with(options)));
+        });
+  }
+
+  /** STORE.DROP. */
+  public void drop(String name) {
+    catchUp();
+    change(
+        catalog -> {
+          StoreDefinition store = named(catalog, name);
+          require(store.number() != 0, "the default store cannot be dropped");
+          require(
+              !catalog.isFullOfTombstones()
+                  || cluster.view().topology().nodes().stream().noneMatch(Node::hasFailed),
+              "a failed node might miss a dropped store: start or forget it first");
+          return catalog.drop(store);
+        });
+  }
+
+  private static StoreDefinition named(StoreCatalog catalog, String name) {
+    if (catalog.find(name) instanceof StoreDefinition store) {
+      return store;
+    }
+    require(name.equals(StoreDefinition.DEFAULT_NAME), "no such store");
+    return StoreDefinition.DEFAULT;
+  }
+
+  private StoreDefinition created(StoreCatalog catalog, StoreDefinition wanted) {
+    int number =
+        wanted.number() == StoreDefinition.ANY_NUMBER
+            ? stores.freeNumber(catalog.unusedNumber(), each -> catalog.at(each) != null)
+            : wanted.number();
+    require(
+        number != 0 && catalog.find(wanted.name()) == null,
+        "the store '" + wanted.name() + "' exists");
+    require(number > 0, "there can be at most " + Stores.MAX + " stores");
+    require(
+        number >= stores.plain() && number < stores.capacity(),
+        "the number of a store must be from %d to %d"
+            .formatted(stores.plain(), stores.capacity() - 1));
+    if (catalog.at(number) instanceof StoreDefinition other) {
+      throw new IllegalArgumentException(
+          "database " + number + " is the store '" + other.name() + "'");
+    }
+    requirePolicy(wanted.options());
+    return new StoreDefinition(wanted.name(), number, wanted.options(), newId());
+  }
+
+  private static StoreDefinition altered(StoreDefinition old, StoreOptions options) {
+    require( // nobody knows that it is empty on all nodes at once
+        options.persists() == old.options().persists(), "PERSIST cannot change in a cluster");
+    requirePolicy(options);
+    return old.with(options);
+  }
+
+  private static void requirePolicy(StoreOptions options) {
+    String name = NamedStore.policyName(options);
+    if (!name.equals(StoreOptions.AUTOMATIC)) {
+      var unused = EvictionPolicies.create(name);
+    }
+  }
+
+  private static void require(boolean holds, String message) {
+    if (!holds) {
+      throw new IllegalArgumentException(message);
+    }
+  }
+
+  private long newId() {
+    return context.random().nextLong(1, StoreDefinition.ID_LIMIT);
+  }
+
+  private void catchUp() {
+    if (cluster.catchUp() instanceof String error) {
+      throw new CommandError(error);
+    }
+  }
+
+  /** Sets the entries that follow from the newest catalog, if there are any. */
+  private void change(Function<StoreCatalog, Map<String, String>> plan) {
+    require(
+        cluster.view().topology().version() >= ClusterVersions.STORES,
+        "stores need cluster version " + ClusterVersions.STORES + ": upgrade all nodes");
+    String revision = Long.toString(newId());
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      StoreCatalog catalog = catalog();
+      if (catalog.revision().equals(revision)) {
+        return; // the change was sent twice, and has conflicted with itself
+      }
+      Map<String, String> entries = plan.apply(catalog);
+      String error = entries.isEmpty() ? null : cluster.change(catalog.change(entries, revision));
+      if (error == null) {
+        return;
+      } else if (!error.equals(TopologyChange.Share.CONFLICT)) {
+        throw new CommandError(error);
+      }
+      catchUp();
+    }
+    throw new CommandError("ERR Other nodes keep changing the stores, try again");
+  }
+
+  // ---- following them
+
+  /** Whether the cluster may still lack a store of this node's configuration. */
+  boolean isDeclaring() {
+    return !declared.isEmpty();
+  }
+
+  /** See {@link NodeProblems}. */
+  List<String> problems() {
+    return problems;
+  }
+
+  private boolean isInStep(StoreCatalog catalog) {
+    return stores.definitions().equals(List.copyOf(catalog.all()));
+  }
+
+  /** Begins to apply what has changed. Does not block. */
+  void check() {
+    if ((isDeclaring() || !problems.isEmpty() || !isInStep(catalog()))
+        && isApplying.compareAndSet(false, true)) {
+      Thread.ofPlatform()
+          .daemon()
+          .name("hydrion-stores")
+          .start(
+              () -> {
+                try {
+                  apply();
+                } finally {
+                  isApplying.set(false);
+                }
+              });
+    }
+  }
+
+  /**
+   * Waits until this node has exactly the stores of its topology.
+   *
+   * @return their {@link StoreCatalog#revision}
+   * @throws IOException if it cannot have them, or not yet
+   */
+  public String awaitInStep() throws IOException {
+    long until = context.clock().monotonicMillis() + CATCH_UP_MILLIS;
+    for (boolean hasTried = false; ; hasTried = true) {
+      StoreCatalog catalog = catalog();
+      if (isInStep(catalog)) {
+        return catalog.revision();
+      } else if (hasTried && (!problems.isEmpty() || context.clock().monotonicMillis() > until)) {
+        throw new IOException("the stores of a node differ from those of the cluster");
+      } else if (hasTried) {
+        context.clock().park(WAIT_NANOS);
+      }
+      apply();
+    }
+  }
+
+  private synchronized void apply() {
+    // In this order: a node without a lease may see any old topology.
+    if (cluster.isClosed() || !cluster.hasMajority() || cluster.view().self() == null) {
+      return;
+    }
+    List<String> found = new ArrayList<>();
+    if (mayWrite()) {
+      for (StoreDefinition own : stores.definitions()) {
+        attempt(own, found, () -> offer(own));
+      }
+    }
+    for (StoreDefinition store : declared) {
+      attempt(store, found, () -> declare(store));
+    }
+    if (!mayWrite()) { // a replica gets them from its primary, unless it lacks a plug-in
+      for (StoreDefinition store : catalog().all()) {
+        if (stores.find(store.name()) == null) {
+          attempt(store, found, () -> requirePolicy(store.options()));
+        }
+      }
+    } else if (!isInStep(catalog())) {
+      follow(found);
+    }
+    problems = List.copyOf(found);
+  }
+
+  /** Whether this node's own changes may enter its stream just now. */
+  private boolean mayWrite() {
+    TopologyView view = cluster.view();
+    return view.self() instanceof Node self
+        && self.isPrimary()
+        && !view.isHolding()
+        && !cluster.isClosed()
+        && (context.flags().restrictions() & (ServerFlags.REPLICA | ServerFlags.PAUSED)) == 0;
+  }
+
+  private static void attempt(StoreDefinition store, List<String> problems, Runnable step) {
+    try {
+      step.run();
+    } catch (IllegalArgumentException | CommandError e) {
+      problems.add(
+          "cannot use the store '%s', and keeps trying. The last error is: %s"
+              .formatted(store.name(), e.getMessage()));
+    }
+  }
+
+  /** Gives the cluster a store that only this node's files know. */
+  private void offer(StoreDefinition own) {
+    boolean hasId = own.id() != StoreDefinition.NO_ID || own.number() == 0;
+    change(
+        catalog ->
+            catalog.hasDropped(own)
+                    || catalog.conflictsWith(own)
+                    || catalog.at(own.number()) != null
+                ? Map.of()
+                : catalog.put(hasId ? own : own.withId(newId())));
+  }
+
+  private void declare(StoreDefinition store) {
+    change(
+        catalog -> {
+          if (store.number() != 0 && catalog.find(store.name()) == null) {
+            return catalog.put(created(catalog, store));
+          }
+          StoreDefinition old = named(catalog, store.name());
+          require(
+              store.number() == StoreDefinition.ANY_NUMBER || store.number() == old.number(),
+              "the cluster has it as database " + old.number());
+          return old.options().equals(store.options())
+              ? Map.of()
+              : catalog.put(altered(old, store.options()));
+        });
+    declared.remove(store);
+  }
+
+  /** Drops, creates and alters stores of this primary, while no command runs. */
+  private void follow(List<String> found) {
+    Worker worker = new Worker(context);
+    worker.locks().awaitAll(context.keyspace().allShards());
+    try {
+      if (mayWrite()) {
+        worker.readClock();
+        StoreCatalog catalog = catalog();
+        for (StoreDefinition own : stores.definitions()) {
+          boolean isInTheWay = catalog.conflictsWith(own);
+          if (catalog.hasDropped(own)
+              || (isInTheWay && context.keyspace().size(own.number()) == 0)) {
+            drop(worker, own);
+          } else if (isInTheWay) {
+            found.add(
+                "has keys in its own store '%s', database %d, whose name or number another store has in the cluster. Drop that one; or give these keys up with SELECT %d and FLUSHDB on its main port."
+                    .formatted(own.name(), own.number(), own.number()));
+          }
+        }
+        List<StoreDefinition> present = stores.definitions();
+        for (StoreDefinition store : catalog.all()) {
+          if (!present.contains(store)) {
+            attempt(
+                store, found, () -> log(worker, stores.put(store, true).definition().command()));
+          }
+        }
+      }
+    } finally {
+      worker.locks().release();
+    }
+    executor.settle(worker);
+    worker.retire();
+  }
+
+  private static void drop(Worker worker, StoreDefinition store) {
+    worker.request().db().dropStore(store.number());
+    log(worker, List.of("STORE.DROP", store.name()));
+  }
+
+  private static void log(Worker worker, List<String> command) {
+    worker.effects().begin();
+    command.forEach(worker.effects().begin(0, command.size())::word);
+    worker.effects().append();
+    worker.request().countChanges(1);
+  }
+}
