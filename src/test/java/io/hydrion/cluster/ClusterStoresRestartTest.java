@@ -47,11 +47,14 @@ class ClusterStoresRestartTest extends RealNodes {
         appendonly);
   }
 
-  private void form() throws IOException {
+  private void startAlone() throws IOException {
     a = node("a");
     b = node("b");
     c = node("c");
     on(a, "CLUSTER ADDSLOTSRANGE 0 16383");
+  }
+
+  private void unite() {
     for (Hydrion other : new Hydrion[] {b, c}) {
       String meet = "CLUSTER MEET 127.0.0.1 " + other.port() + " " + other.clusterPort();
       await().atMost(PATIENCE).until(() -> on(a, meet + "; CLUSTER NODES").contains(id(other)));
@@ -61,7 +64,8 @@ class ClusterStoresRestartTest extends RealNodes {
 
   /** Node b replicates a, and both have a key of a store that is not persisted. */
   private void formShard() throws IOException {
-    form();
+    startAlone();
+    unite();
     awaitOn(b, "CLUSTER REPLICATE " + id(a), "OK");
     assertThat(on(a, "STORE.CREATE kept; STORE.CREATE cache PERSIST no")).isEqualTo("16; 17");
     assertThat(on(a, "SELECT cache; SET k 1")).isEqualTo("OK; OK");
@@ -78,8 +82,14 @@ class ClusterStoresRestartTest extends RealNodes {
   @Test
   void primaryThatWasAway_appliesWhatItHasMissed_andNothingElse() throws IOException {
     appendonly = "yes";
-    form();
-    on(a, "STORE.CREATE s; STORE.CREATE kept; SELECT s; SET k old; SELECT kept; SET k 1");
+    startAlone(); // three clusters, whose stores have different ids
+    on(a, "STORE.CREATE s; STORE.CREATE kept");
+    on(b, "STORE.CREATE s");
+    on(c, "STORE.CREATE s");
+    awaitOn(a, "SELECT s; SET k old; SELECT kept; SET k 1", "OK; OK; OK; OK");
+    unite();
+    awaitOn(a, "SELECT s; GET k", "OK; old");
+    awaitOn(b, "STORE.LIST", "[default, 0, s, 16, kept, 17]");
     a.close();
     awaitReply(b, "CLUSTER INFO", "cluster_state:fail");
     assertThat(on(b, "STORE.DROP s; STORE.CREATE s NUMBER 16; STORE.ALTER kept TTL 500"))

@@ -326,6 +326,7 @@ final class SimulatedCluster {
             () -> isWhole() && History.SLOTS.stream().allMatch(this::haveSameKeys),
             RECOVERY_MILLIS_MAX),
         () -> "Replicas do not catch up: " + state());
+    require(topology().stores().all().size() == (hasStores ? 2 : 0), () -> "Stores are missing");
     BitSet found = new BitSet();
     History.SLOTS.forEach(slot -> found.or(served(owner(slot), slot)));
     BitSet lost = without(history.promised, found);
