@@ -23,6 +23,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Stores and databases on all nodes of a cluster. */
@@ -294,6 +296,22 @@ class ClusterStoresTest extends TwoNodes {
     on(first, "STORE.CREATE s; SELECT s; SET b 1");
     endSlowMove();
     assertThat(on(second, "GET b; SELECT s; GET b")).isEqualTo("0; OK; 1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"hybrid", "disk"})
+  void move_takesWhatIsOnDisk(String engine) {
+    call(first, "STORE.CREATE s MAXMEMORY 1mb ENGINE " + engine);
+    String each = "SELECT s; EVAL for\ti=1,400\tdo\t%s\tend 1 b";
+    on(first, each.formatted("redis.call('SET','{b}'..i,string.rep(i%10,10000))"));
+    startMove("b", first, second);
+    awaitOwner("b", second);
+    assertThat(
+            on(
+                second,
+                each.formatted("assert(redis.call('GET','{b}'..i)==string.rep(i%10,10000))")))
+        .isEqualTo("OK; null");
+    awaitOn(first, "SELECT s; CLUSTER COUNTKEYSINSLOT 3300", "OK; 0");
   }
 
   @Test

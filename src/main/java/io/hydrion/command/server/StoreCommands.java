@@ -91,12 +91,12 @@ public final class StoreCommands {
             .complexity("O(1)")
             .summary("Returns the settings and statistics of a store.")
             .run(StoreCommands::info),
-          row("STORE.FILTER", 3, "server", "1.0.0", STALE, "name key")
-              .acl("keyspace", "dangerous")
-              .tips("nondeterministic_output")
-              .complexity("O(1)")
-              .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
-              .run(StoreCommands::filter));
+        row("STORE.FILTER", 3, "server", "1.0.0", STALE, "name key")
+            .acl("keyspace", "dangerous")
+            .tips("nondeterministic_output")
+            .complexity("O(1)")
+            .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
+            .run(StoreCommands::filter));
   }
 
   /** Whether the cluster decides on a change. Its primaries log what has been decided. */
