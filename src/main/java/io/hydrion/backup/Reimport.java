@@ -125,7 +125,7 @@ public final class Reimport {
       if (name.equals(RdbFileWriter.STORE_FIELD)) {
         StoreDefinition store = StoreDefinition.of(field.text());
         Map<String, Integer> numbers = TargetStores.numbers(router.primaries().getFirst());
-databases.put(store.number(), numbers.getOrDefault(store.name(), -1));
+        databases.put(store.number(), numbers.getOrDefault(store.name(), -1));
       }
       ShardContent.forEachRecord(
           name,

@@ -340,8 +340,7 @@ public final class ClusterStores {
         List<StoreDefinition> present = stores.definitions();
         for (StoreDefinition store : catalog.all()) {
           if (!present.contains(store)) {
-            attempt(
-                store, found, () -> log(worker, stores.put(store, true).definition().command()));
+            attempt(store, found, () -> put(worker, store));
           }
         }
       }
@@ -350,6 +349,14 @@ public final class ClusterStores {
     }
     executor.settle(worker);
     worker.retire();
+  }
+
+  /** STORE.CREATE also gives an existing store another id. */
+  private void put(Worker worker, StoreDefinition store) {
+    boolean isKnown =
+        stores.find(store.name()) instanceof NamedStore old && old.definition().id() == store.id();
+    NamedStore unused = stores.put(store, true);
+    log(worker, isKnown ? store.alteration() : store.command());
   }
 
   private static void drop(Worker worker, StoreDefinition store) {

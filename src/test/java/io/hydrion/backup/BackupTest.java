@@ -645,9 +645,9 @@ class BackupTest extends Deployments {
     assertSucceeds(backup(source.port()));
     Path file = folder().resolve("shard-0.rdb");
     Hydrion other = server("store", "theirs");
-    assertThatThrownBy(
-            () -> new Reimport("*", false).run(new FileDisk(), file, deployment(other.port())))
-        .hasMessageContaining("'mine', but it is no longer database 16");
+    Reimport reimport = new Reimport("*", false);
+    reimport.run(new FileDisk(), file, deployment(other.port()));
+    assertThat(reimport.summary()).endsWith("Keys of stores that the cluster lacks: 1.");
     assertThat(inStore(other, "theirs", "DBSIZE")).isEqualTo("0");
     inStore(source, "mine", "DEL k");
     new Reimport("*", false).run(new FileDisk(), file, deployment(source.port()));

@@ -252,6 +252,19 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
+  void proxy_keepsATenantInItsStore() {
+    on(first, "STORE.CREATE s; SET b 0; ACL SETUSER shop on >pw +@all ~* db=s");
+    assertThat(viaProxy(second, "AUTH shop pw; SELECT s; SET b 1; GET b; DBSIZE"))
+        .isEqualTo("OK; OK; OK; 1; 1");
+    assertThat(
+            viaProxy(
+                second,
+                "AUTH shop pw; SELECT s; EVAL redis.call('SELECT',0)redis.call('DEL','b') 1 b"))
+        .contains("ERR");
+    assertThat(on(first, "GET b")).isEqualTo("0");
+  }
+
+  @Test
   void notificationsOfOtherNodes_nameTheStore() {
     viaProxy(first, "STORE.CREATE s; CONFIG SET notify-keyspace-events KA");
     try (Jedis subscriber = connect(first)) {
