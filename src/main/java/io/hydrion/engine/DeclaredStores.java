@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import io.hydrion.store.tier.TierException;
 import static io.hydrion.config.Directives.STORE;
 
 import io.hydrion.config.ConfigException;
@@ -36,11 +37,14 @@ final class DeclaredStores {
       for (StoreDefinition declared : context.settings().declaredStores()) {
         worker.effects().begin();
         try {
+          if (declared.options().engine() != StoreOptions.Engine.MEMORY) {
+            Stores.Tier unused = context.keyspace().stores().openTier();
+          }
           List<String> command = apply(context, declared);
           if (!command.isEmpty()) {
             command.forEach(worker.effects().begin(0, command.size())::word);
           }
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException | TierException e) {
           throw unusable(declared, e);
         }
         worker.effects().append();
@@ -133,7 +137,7 @@ final class DeclaredStores {
     }
   }
 
-  private static ConfigException unusable(StoreDefinition store, IllegalArgumentException why) {
+  private static ConfigException unusable(StoreDefinition store, RuntimeException why) {
     return STORE.error("Cannot use the store '" + store.name() + "': " + why.getMessage());
   }
 }

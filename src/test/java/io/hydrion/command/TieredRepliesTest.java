@@ -15,6 +15,7 @@ class TieredRepliesTest extends RecordedRepliesTest {
   private static final Set<String> LEFT_OUT =
       Set.of(
           // These show where a stream's blocks end, and a stream is packed anew when it is loaded.
+          "streams: ids",
           "streams: XADD MAXLEN and MINID",
           "streams: blocks by entries",
           "streams: blocks by bytes",

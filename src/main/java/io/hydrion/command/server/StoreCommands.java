@@ -1,5 +1,7 @@
 package io.hydrion.command.server;
 
+import io.hydrion.store.tier.TierException;
+import io.hydrion.execution.CommandHandler;
 import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.commandspec.CommandFlags.ALL_SHARDS;
 import static io.hydrion.commandspec.CommandFlags.MAY_REPLICATE;
@@ -69,12 +71,12 @@ public final class StoreCommands {
             .acl("write")
             .complexity("O(N), N = stores")
             .summary("Creates a named store, and returns the number of its database.")
-            .run(this::create),
+            .run(withTier(this::create)),
         row("STORE.ALTER", -4, "server", "1.0.0", changes, "name" + OPTIONS)
             .acl("write")
             .complexity("O(N), N = stores")
             .summary("Changes settings of a named store.")
-            .run(this::alter),
+            .run(withTier(this::alter)),
         row("STORE.DROP", 2, "server", "1.0.0", changes, "name")
             .acl("write")
             .complexity("O(N), N = keys of the store")
@@ -97,6 +99,36 @@ public final class StoreCommands {
             .complexity("O(1)")
             .summary("Tells whether a store's cuckoo filter may have a key that is only on disk.")
             .run(StoreCommands::filter));
+  }
+
+  /**
+   * Opens the disk tier for a command that names an engine with a disk, so that the operator learns
+   * of a failure now, and not when the store is full. That takes long, so only its client waits.
+   */
+  private static CommandHandler withTier(CommandHandler handler) {
+    return (request, out) -> {
+      Stores stores = request.keyspace().stores();
+      boolean needsTier =
+          IntStream.range(3, request.argc())
+              .anyMatch(i -> request.is(i - 1, "engine") && !request.is(i, "memory"));
+      if (!needsTier || stores.tier() != null || request.isReplaying()) {
+        handler.handle(request, out);
+      } else if (request.mayBlock()) {
+        AtomicReference<CommandHandler> then = new AtomicReference<>(handler);
+        request.await(
+            () -> {
+              try {
+                Stores.Tier unused = stores.openTier();
+              } catch (TierException e) {
+                then.set((again, reply) -> reply.error(String.valueOf(e.getMessage())));
+              }
+            },
+            (again, reply) -> requireNonNull(then.get()).handle(again, reply));
+      } else {
+        Stores.Tier unused = stores.openTier();
+        handler.handle(request, out);
+      }
+    };
   }
 
   /** Whether the cluster decides on a change. Its primaries log what has been decided. */

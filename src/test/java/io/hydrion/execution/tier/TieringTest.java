@@ -1,5 +1,6 @@
 package io.hydrion.execution.tier;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -378,6 +379,15 @@ class TieringTest extends StoreServers {
     assertThat(tierContains("value-1") || tierContains("key-1")).isFalse();
     server.close();
     checkAll(in(startWith("", keys, "appendonly yes"), "s"), 0);
+  }
+
+  @Test
+  void tierThatCannotBeOpened_isReportedBeforeAnyKeyNeedsIt() {
+    String error = "cannot be opened: storage-engine must be one of faulty, rocksdb";
+    assertThatThrownBy(() -> startWith("", "storage-engine none")).hasMessageContaining(error);
+    HydrionClient admin = start("b", "storage-engine none").client();
+    check(admin, "STORE.CREATE s MAXMEMORY 1mb ENGINE " + engine, "-IOERR the disk tier " + error);
+    check(admin, "STORE.LIST", List.of("default", 0L));
   }
 
   @Test
