@@ -4,6 +4,7 @@ import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
+import io.hydrion.engine.Engine;
 import io.hydrion.engine.Server;
 import io.hydrion.server.Backend;
 import io.hydrion.testing.RealRedis;
@@ -35,8 +36,12 @@ public final class TestServers {
     return server.server.settings();
   }
 
+  public static Engine engine(Hydrion server) {
+    return server.server.engine();
+  }
+
   public static Backend backend(Hydrion server) {
-    return server.server.engine().backend();
+    return engine(server).backend();
   }
 
   /** Adds a free proxy port. */

@@ -135,7 +135,8 @@ final class ClusterMember implements AutoCloseable {
     }
   }
 
-  private static Progress progress(Engine engine) {
+  /** What a node reports about its data. */
+  static Progress progress(Engine engine) {
     Cluster cluster = engine.cluster();
     SlotMigrations moves = engine.migrations();
     ReplicationHistory history = engine.replication.history();

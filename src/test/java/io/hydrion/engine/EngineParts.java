@@ -1,6 +1,7 @@
 package io.hydrion.engine;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
@@ -25,6 +26,10 @@ public final class EngineParts {
 
   public static @Nullable Cluster cluster(Engine engine) {
     return engine.cluster();
+  }
+
+  public static Progress progress(Engine engine) {
+    return ClusterMember.progress(engine);
   }
 
   public static ActiveExpiry expiry(Engine engine) {

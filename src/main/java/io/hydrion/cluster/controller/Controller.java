@@ -94,11 +94,8 @@ public final class Controller {
     /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
 
-    /** When {@link #isRestarted} was set. */
-    long restartedNanos;
-
-    /** When it last said that it was starting; null: not under this leader. */
-    @Nullable Long startingNanos;
+    /** When {@link #isRestarted} was last set; null: not under this leader. */
+    @Nullable Long restartedNanos;
 
     /** Whether it refuses writes because of its disk, or would as a primary. */
     boolean refusesWrites;
@@ -184,10 +181,9 @@ public final class Controller {
       seen.suspectEpoch = topology.epoch();
     }
     seen.report = heartbeat;
-    if (heartbeat.isRestarted()) {
-      seen.restartedNanos = seen.isRestarted ? seen.restartedNanos : nowNanos;
+    if (heartbeat.isRestarted() && !seen.isRestarted) {
       seen.isRestarted = true;
-      seen.startingNanos = nowNanos;
+      seen.restartedNanos = nowNanos;
     }
     if (heartbeat.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
@@ -307,7 +303,8 @@ public final class Controller {
 
   /** An earlier report may lack the last writes that the primary has acknowledged. */
   private boolean hasReportedSinceRestart(Node replica, Node primary) {
-    return seen(replica.id()).heardBeforeNanos - seen(primary.id()).restartedNanos >= 0;
+    long restartedNanos = requireNonNull(seen(primary.id()).restartedNanos);
+    return seen(replica.id()).heardBeforeNanos - restartedNanos >= 0;
   }
 
   private boolean isSuspect(String id) {
@@ -315,12 +312,14 @@ public final class Controller {
     return heartbeat != null && heartbeat.isSuspect();
   }
 
-  /** Whether a node has been silent for the given number of leases. */
+  /** Whether a node has been silent for the given number of leases, or has said that it stops. */
   private boolean isSilent(String id, long nowNanos, int leases) {
-    NodeState seen = seen(id);
-    Heartbeat heartbeat = seen.report;
-    return nowNanos - seen.heardNanos > leases * longest(rules.leaseNanos)
-        || (heartbeat != null && heartbeat.isLeaving());
+    Heartbeat heartbeat = seen(id).report;
+    return isOverdue(id, nowNanos, leases) || (heartbeat != null && heartbeat.isLeaving());
+  }
+
+  private boolean isOverdue(String id, long nowNanos, int leases) {
+    return nowNanos - seen(id).heardNanos > leases * longest(rules.leaseNanos);
   }
 
   /**
@@ -723,7 +722,8 @@ public final class Controller {
   }
 
   /**
-   * Chooses the voters.
+   * Chooses the voters. One that stops keeps its vote like one that has crashed: it may be back
+   * soon, and leadership cannot be handed over while the voters change.
    *
    * @return differs from the current voters by one node at most
    */
@@ -733,7 +733,7 @@ public final class Controller {
             .filter(
                 node ->
                     current.contains(node.id())
-                        ? !isSilent(node.id(), nowNanos, VOTER_LEASES)
+                        ? !isOverdue(node.id(), nowNanos, VOTER_LEASES)
                         : !node.hasFailed()
                             && seen(node.id()).report != null
                             && !isSilent(node.id(), nowNanos, 1))
@@ -774,10 +774,12 @@ public final class Controller {
     return Collections.min(
         voters,
         Comparator.<String, Boolean>comparing(id -> isSilent(id, nowNanos, 1))
-            .thenComparing(
-                id ->
-                    seen(id).startingNanos instanceof Long at
-                        && nowNanos - at < WARM_UP_LEASES * rules.leaseNanos)
+            .thenComparingLong(id -> warmUpNanosLeft(seen(id), nowNanos))
             .thenComparingLong(id -> nowNanos - seen(id).heardNanos));
+  }
+
+  private long warmUpNanosLeft(NodeState node, long nowNanos) {
+    Long since = node.isRestarted ? Long.valueOf(nowNanos) : node.restartedNanos;
+    return since == null ? 0 : Math.max(0, since + WARM_UP_LEASES * rules.leaseNanos - nowNanos);
   }
 }

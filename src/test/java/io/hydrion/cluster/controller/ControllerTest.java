@@ -28,6 +28,7 @@ class ControllerTest {
 
   private Controller controller = new Controller(RULES, 0);
   private final List<String> alive = new ArrayList<>();
+  private final Set<String> stopping = new HashSet<>();
   private final Set<String> following = new HashSet<>();
   private final Map<String, NodeInfo> infos = new HashMap<>();
   private Topology topology = Topology.EMPTY;
@@ -80,7 +81,7 @@ class ControllerTest {
               !isRestarted,
               its.offset,
               inSync,
-              false,
+              stopping.contains(id),
               isRestarted,
               its.hasKeys,
               suspect.contains(id),
@@ -170,6 +171,34 @@ class ControllerTest {
     assertThat(controller.nextLeader(voters, now)).isNotEqualTo(favourite);
     run(30);
     assertThat(controller.nextLeader(voters, now)).isEqualTo(favourite);
+  }
+
+  /** Leadership cannot be handed over while the voters change. */
+  @ParameterizedTest
+  @CsvSource({"node0", "node1"})
+  void voterThatStops_isReplacedOnlyIfItStaysAway(String id) throws Exception {
+    start(0, 4);
+    run(5);
+    Set<String> voters = Set.of("node0", "node1", "node2");
+    stopping.add(id);
+    step();
+    alive.remove(id);
+    assertThat(controller.voters(topology, voters, "node0", now)).isEqualTo(voters);
+    run(11);
+    assertThat(controller.voters(topology, voters, "node2", now)).contains("node3");
+  }
+
+  /** So it is at the end of a rolling restart. */
+  @Test
+  void ofVotersThatHaveAllJustStarted_theEarliestIsTheNextLeader() throws Exception {
+    start(0, 3);
+    run(5);
+    Set<String> voters = Set.of("node1", "node2");
+    for (String last : List.of("node1", "node2", "node1")) {
+      restart(last, 100, true);
+      run(2);
+      assertThat(controller.nextLeader(voters, now)).isNotEqualTo(last);
+    }
   }
 
   /** Its last report may be older than the writes that the primary has lost. */

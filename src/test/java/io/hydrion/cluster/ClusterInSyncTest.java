@@ -1,0 +1,169 @@
+package io.hydrion.cluster;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
+
+/** A replica that the cluster may take to be in sync has all acknowledged writes. */
+class ClusterInSyncTest extends TwoNodes {
+  private static final int PRIMARY = 1;
+  private static final int REPLICA = 3;
+
+  private final AtomicInteger copiesWithoutRoom = new AtomicInteger();
+  private int joined;
+
+  /** The number of the node that has no lease; 0: none. */
+  private volatile int cutOff;
+
+  /** A topology that the primary has received, but not applied. */
+  private volatile Topology pending;
+
+  private volatile boolean hasRoom = true;
+
+  @Override
+  Config.Builder configure(Config.Builder config) {
+    return config
+        .set("cluster-node-timeout", "1")
+        .set("min-replicas-sync-timeout", "20")
+        .set("repl-diskless-sync-delay", "0")
+        .set("enable-debug-command", "yes");
+  }
+
+  @Override
+  MetadataQuorum quorum() {
+    int node = ++joined;
+    return (MetadataQuorum)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {MetadataQuorum.class},
+            (self, method, args) ->
+                switch (method.getName()) {
+                  case "hasMajority" -> node != cutOff;
+                  case "topology" ->
+                      node == PRIMARY && pending != null ? pending : authority.topology();
+                  default -> method.invoke(authority, args);
+                });
+  }
+
+  /** A link on which memory runs out as soon as a copy begins, unless {@link #hasRoom}. */
+  private Network.Link link(String host, int port, int timeoutMillis) throws IOException {
+    Network.Link link = new SocketNetwork().connect(host, port, timeoutMillis);
+    StringBuilder received = new StringBuilder();
+    return (Network.Link)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {Network.Link.class},
+            (self, method, args) -> {
+              if (hasRoom || !method.getName().equals("read")) {
+                try {
+                  return method.invoke(link, args);
+                } catch (InvocationTargetException e) {
+                  throw e.getCause();
+                }
+              } else if (received.toString().endsWith("REDIS")) {
+                copiesWithoutRoom.incrementAndGet();
+                throw new StoreFullException("no room for the copy");
+              }
+              int count = link.read((byte[]) args[0], (int) args[1], 1);
+              received.append(new String((byte[]) args[0], (int) args[1], 1, ISO_8859_1));
+              return count;
+            });
+  }
+
+  /** Makes the report that a node would send to the leader. */
+  private static Progress report(Hydrion node) {
+    return EngineParts.progress(TestServers.engine(node));
+  }
+
+  private Hydrion addReplica(Map<String, String> directives) throws IOException {
+    assertThat(call(first, "SET b 1")).isEqualTo("OK");
+    Hydrion replica = join(directives);
+    TestServers.engine(replica).setNetwork(this::link);
+    assertThat(call(replica, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
+    await().atMost(PATIENCE).until(() -> !report(first).inSync().isEmpty());
+    return replica;
+  }
+
+  private TopologyChange inSync(String... replicas) {
+    return new TopologyChange.InSync(id(first), Set.of(replicas), 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void primary_waitsForAReplicaThatItHasReportedInSync_untilItKnowsTheOutcome(boolean hasLease)
+      throws Exception {
+    Hydrion replica = addReplica(Map.of());
+    if (hasLease) {
+      pending = authority.topology().with(inSync(id(replica)));
+    } else {
+      cutOff = PRIMARY;
+    }
+    replica.close();
+    awaitReply(first, "INFO replication", "connected_slaves:0");
+    assertThat(report(first).inSync()).isEmpty();
+    pending = null;
+    cutOff = 0;
+
+    try (Jedis client = direct(first)) {
+      call(client, "CLIENT ACKS IN-SYNC");
+      assertThat(call(client, "SET b 2")).startsWith("UNCONFIRMED");
+      assertThat(report(first).inSync()).isEmpty();
+      assertThat(call(client, "SET b 3")).isEqualTo("OK");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"noeviction", "allkeys-lru"})
+  void replicaWithoutRoomForACopy_keepsItsKeysWhileItMayBeInSync_andIsSuspectWithoutThem(
+      String policy) throws Exception {
+    Hydrion replica = addReplica(Map.of("maxmemory", "100mb", "maxmemory-policy", policy));
+    authority.propose(inSync(id(replica))).join();
+    hasRoom = false;
+    call(first, "DEBUG CHANGE-REPL-ID");
+    call(first, "CLIENT KILL TYPE replica");
+    awaitCopyInVain();
+    assertThat(replica.store().size()).as("in sync").isOne();
+
+    cutOff = REPLICA;
+    authority.propose(inSync()).join();
+    awaitCopyInVain();
+    assertThat(replica.store().size()).as("without a lease").isOne();
+    assertThat(report(replica).isSuspect()).isFalse();
+
+    cutOff = 0;
+    await().atMost(PATIENCE).until(() -> !report(replica).hasKeys());
+    assertThat(report(replica).isSuspect()).isTrue();
+
+    hasRoom = true;
+    awaitReply(replica, "INFO replication", "master_link_status:up");
+    assertThat(replica.store().size()).isOne();
+    assertThat(report(replica).isSuspect()).isFalse();
+  }
+
+  /** The second copy shows that the replica has dealt with the first. */
+  private void awaitCopyInVain() {
+    int before = copiesWithoutRoom.get();
+    await().atMost(PATIENCE).until(() -> copiesWithoutRoom.get() >= before + 2);
+  }
+}
