@@ -266,6 +266,9 @@ public final class ClusterAdmin extends Tool {
     try (RespConnection node =
         new RespConnection(member.host(), member.port(), tls, password, TIMEOUT_MILLIS)) {
       String keys = node.call("DBSIZE");
+      if (!node.call("CLUSTER", "MYID").equals(member.id())) {
+        return null; // another node has its address, as after the loss of its directory
+      }
       Map<String, String> role = fields(node.call("INFO", "replication"));
       String offset =
           role.getOrDefault("slave_repl_offset", role.getOrDefault("master_repl_offset", "0"));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import java.io.IOException;
@@ -53,6 +54,15 @@ class ClusterStatusTest extends TwoNodes {
   void slotsThatAreDown_areNotCalledServed_althoughOthersAre() {
     failSecondAndServeTheRest();
     assertThat(status(first)).contains("8192 slots are down.").endsWith("exit 1");
+  }
+
+  @Test
+  void nodeThatHasLostItsDirectory_isFailed_althoughItsAddressAnswers() {
+    String old = "f".repeat(40);
+    NodeInfo info = authority.topology().node(id(second)).info();
+    authority.propose(new TopologyChange.Join(old, info)).join();
+    authority.propose(new TopologyChange.Failed(old, true)).join();
+    assertThat(status(first)).containsPattern("ffffffff +\\S+ +primary +failed");
   }
 
   @Test

@@ -570,8 +570,8 @@ public final class Controller {
     Node best = longest(primary, topology, nowNanos, replica -> true);
     if (primary.hasFailed() && isGone(primary, nowNanos)) {
       return best == null
-          ? "It has failed, and no replica answers. Start it again, or give its data up with"
-              + " hydrion cluster recover --forget."
+          ? "It has failed, and no replica answers. Start it on its directory, or give its data up"
+              + " with hydrion cluster recover --forget."
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
               + best.info().address()

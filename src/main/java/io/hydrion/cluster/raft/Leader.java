@@ -68,7 +68,11 @@ public final class Leader {
   private long progressNanos;
   private boolean isChanging;
   private boolean isChangingVoters;
+  private boolean isHandingOver;
   private boolean hasEnded;
+
+  /** Completes when it is to hand over, and no change is under way any more. */
+  private final CompletableFuture<Void> drained = new CompletableFuture<>();
 
   /**
    * @param id this node's id
@@ -102,6 +106,7 @@ public final class Leader {
   /** Called when this node loses leadership. */
   public void end() {
     hasEnded = true;
+    drained.cancel(false);
   }
 
   /** Records a heartbeat, and answers as {@link Controller#onHeartbeat} does. */
@@ -157,13 +162,18 @@ public final class Leader {
     return health;
   }
 
-  /** Lets another voter lead; completes when it does, or cannot. */
+  /**
+   * Lets another voter lead; completes when it does, or cannot. The changes under way end first: a
+   * successor that lacks the last entry of the log would lose its election.
+   */
   public CompletableFuture<Void> handOver() {
+    isHandingOver = true;
     Set<String> others = new HashSet<>(voter.voters());
     others.remove(id);
     return others.isEmpty()
         ? CompletableFuture.completedFuture(null)
-        : voter.transferLeadership(controller.nextLeader(others, clock.nanos()));
+        : drained.thenCompose(
+            idle -> voter.transferLeadership(controller.nextLeader(others, clock.nanos())));
   }
 
   /** Runs pending work; called several times per lease. */
@@ -177,6 +187,12 @@ public final class Leader {
       // Ratis checks a voter's progress when the voter acknowledges a new entry.
       progressNanos = now;
       var unused = voter.appendNothing();
+    }
+    if (isHandingOver) {
+      if (!isChanging && !isChangingVoters) {
+        drained.complete(null);
+      }
+      return;
     }
     if (!isChanging) {
       isChanging = true;
@@ -276,7 +292,7 @@ public final class Leader {
   private void changeVoters(long now) {
     Set<String> voters = voter.voters();
     Set<String> next = controller.voters(topology.get(), voters, id, now);
-    if (next.equals(voters)) {
+    if (next.equals(voters) || (isChanging && !next.contains(id))) { // see handOver
       return;
     }
     isChangingVoters = true;

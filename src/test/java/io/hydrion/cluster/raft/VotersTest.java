@@ -8,6 +8,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.controller.Controller;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
@@ -22,6 +27,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -86,6 +92,43 @@ class VotersTest {
 
     node.start(CLUSTER.toString(), Voter.Start.JOIN);
     assertThat(node.voter().isAlive()).isTrue();
+  }
+
+  /** A successor that lacks the last entry of the log loses its election. */
+  @Test
+  void leader_handsOver_onlyWhenNoChangeIsUnderWay() throws Exception {
+    Voters first = node("a");
+    Voters second = node("b");
+    first.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter voter = requireNonNull(first.voter());
+    await().atMost(PATIENCE).until(voter::isLeader);
+    first.ballots(voter).begin("b").join();
+    voter.setVoters(Set.of("a", "b")).join();
+    Controller.Rules rules = new Controller.Rules(PATIENCE.toNanos(), 0, false, false, true);
+    NodeInfo info = new NodeInfo("127.0.0.1", 1, 2, "", "", 1);
+    try (SerialExecutor loop = new SerialExecutor("loop")) {
+      Leader leader =
+          new Leader(
+              "a", voter, () -> Topology.EMPTY, () -> rules, first.ballots(voter), clock, loop);
+
+      // One task, so that the leader cannot learn the outcome of the join meanwhile.
+      Callable<CompletableFuture<Void>> stopDuringJoin =
+          () -> {
+            leader.onHeartbeat(
+                new Heartbeat("b", info, 0, false, 0, Set.of(), false, true, false, false, false));
+            leader.work();
+            CompletableFuture<Void> handedOver = leader.handOver();
+            leader.work();
+            assertThat(voter.propose(share("still", "leads"))).succeedsWithin(PATIENCE);
+            return handedOver;
+          };
+      CompletableFuture<Void> handedOver = loop.submit(stopDuringJoin).get();
+
+      await()
+          .atMost(PATIENCE)
+          .until(() -> loop.submit(leader::work).get() == null && handedOver.isDone());
+      await().atMost(PATIENCE).until(requireNonNull(second.voter())::isLeader);
+    }
   }
 
   @Test
