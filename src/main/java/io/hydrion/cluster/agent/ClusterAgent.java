@@ -94,6 +94,9 @@ public final class ClusterAgent implements AutoCloseable {
   /** How often a node may announce its details: each announcement costs many messages. */
   private static final long ANNOUNCE_NANOS = 500_000_000;
 
+  /** How much longer the grace period of a restarted node is: it connects with cold code. */
+  private static final long REJOINING_NANOS = 2_000_000_000;
+
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
 
@@ -536,7 +539,7 @@ public final class ClusterAgent implements AutoCloseable {
       recovery.watch();
       voting.watch(now);
       if (phase == Phase.STARTING && progress.get().offset() == Heartbeat.LOADING) {
-        lease.beginGracePeriod(now);
+        lease.beginGracePeriod(isNew ? now : now + REJOINING_NANOS);
       }
       String own = membership.cluster();
       if (own == null) {

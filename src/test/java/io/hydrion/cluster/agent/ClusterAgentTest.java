@@ -4,12 +4,15 @@ import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.NodeIdentity;
+import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
@@ -24,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
@@ -42,6 +46,8 @@ class ClusterAgentTest {
   private final List<ClusterAgent> nodes = new ArrayList<>();
   private final Map<ClusterAgent, Settings> settings = new HashMap<>();
   private final AtomicLong ports = new AtomicLong(1);
+  private Clock clock = Clock.system();
+  private volatile long offset;
 
   @AfterEach
   void closeAll() {
@@ -74,11 +80,11 @@ class ClusterAgentTest {
             own,
             isLocal -> "s3cret",
             null,
-            Clock.system(),
+            clock,
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
             new FileDisk(),
             directory.resolve(name),
-            () -> new ClusterAgent.Progress(0, false, allReplicas(self[0]), false, false));
+            () -> new ClusterAgent.Progress(offset, false, allReplicas(self[0]), false, false));
     self[0] = node;
     nodes.add(node);
     settings.put(node, own);
@@ -206,6 +212,26 @@ class ClusterAgentTest {
     nodes.forEach(node -> node.reachOnly(address -> true));
 
     await().atMost(PATIENCE).until(() -> nodes.stream().allMatch(ClusterAgent::hasMajority));
+  }
+
+  /** A node that does not vote has no slot map until the leader answers. */
+  @Test
+  void restartedNode_letsCommandsWaitLongerForItsFirstLease() throws Exception {
+    ClusterAgent founder = start("node", "");
+    await().atMost(PATIENCE).until(founder::hasMajority);
+    founder.close();
+    Voter.delete(directory.resolve("node"), UUID.fromString(clusterOf("node")));
+    ManualClock time = new ManualClock();
+    clock = time;
+    offset = Heartbeat.LOADING;
+    ClusterAgent node = start("node", "");
+    await().atMost(PATIENCE).until(node::isInGracePeriod);
+
+    offset = 0;
+    time.advanceMillis(2999);
+    assertThat(node.isInGracePeriod()).isTrue();
+    time.advanceMillis(1);
+    assertThat(node.isInGracePeriod()).isFalse();
   }
 
   /** The cluster that a node has saved as its own. */
