@@ -145,7 +145,7 @@ final class ClusterMember implements AutoCloseable {
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size(0) > 0,
         cluster == null ? Set.of() : cluster.inSync().report(cluster.leaseEpoch()),
-        (moves != null && moves.isStopping()) || engine.replication.hasDroppedKeys(),
+        (moves != null && moves.isStopping()) || engine.replication.isReplacingData(),
         acceptsLoss(engine));
   }
 

@@ -189,6 +189,7 @@ public final class Engine implements AutoCloseable {
             transactions,
             persistence.loading(),
             persistence.durability(),
+            persistence.rdbSaver(),
             persistence.snapshots(),
             persistence.setAside(),
             sessions,

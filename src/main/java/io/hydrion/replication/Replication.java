@@ -16,6 +16,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -54,6 +55,7 @@ public final class Replication implements AutoCloseable {
   private final Transactions transactions;
   private final DatasetLoader loading;
   private final AppendLogService durability;
+  private final RdbSaver rdbSaver;
   private final SetAsideFiles setAside;
   private final Sessions sessions;
   private final Supplier<Network> network;
@@ -73,6 +75,11 @@ public final class Replication implements AutoCloseable {
   private volatile @Nullable NodePair nodes;
   private volatile BooleanSupplier mayTakeOver = () -> false;
   private volatile boolean hasDroppedKeys;
+
+  /** How many full syncs there have been, and how many of them the files are known to have. */
+  private final AtomicLong copies = new AtomicLong();
+
+  private volatile long savedCopies;
   private boolean isClosed;
 
   /**
@@ -84,6 +91,7 @@ public final class Replication implements AutoCloseable {
       Transactions transactions,
       DatasetLoader loading,
       AppendLogService durability,
+      RdbSaver rdbSaver,
       SnapshotService snapshots,
       SetAsideFiles setAside,
       Sessions sessions,
@@ -97,6 +105,7 @@ public final class Replication implements AutoCloseable {
     this.transactions = transactions;
     this.loading = loading;
     this.durability = durability;
+    this.rdbSaver = rdbSaver;
     this.setAside = setAside;
     this.sessions = sessions;
     this.network = network;
@@ -414,9 +423,16 @@ public final class Replication implements AutoCloseable {
     mayTakeOver = value;
   }
 
-  /** Whether this replica has dropped its keys for a copy that has not arrived yet. */
-  public boolean hasDroppedKeys() {
-    return hasDroppedKeys;
+  /**
+   * Whether this replica has dropped its keys for a copy that has not arrived yet, or is still
+   * replacing its files by that. They may be those of another shard, with a higher offset.
+   */
+  public boolean isReplacingData() {
+    long received = copies.get();
+    if (!rdbSaver.isPending() && !durability.isIncomplete()) {
+      savedCopies = received;
+    }
+    return hasDroppedKeys || savedCopies != received;
   }
 
   /**
@@ -505,6 +521,10 @@ public final class Replication implements AutoCloseable {
                   copy.replaceFunctions();
                   history.adopt(from.id(), from.offset(), copy.database());
                 }));
+    if (nodes() != null && context.journal().log() == null && rdbSaver.hasFile()) {
+      rdbSaver.schedule();
+    }
+    copies.incrementAndGet();
     hasDroppedKeys = false;
     LOG.info("MASTER <-> REPLICA sync: Finished with success");
   }

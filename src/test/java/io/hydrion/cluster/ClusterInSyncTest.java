@@ -21,6 +21,7 @@ import java.lang.reflect.Proxy;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
@@ -159,6 +160,22 @@ class ClusterInSyncTest extends TwoNodes {
     awaitReply(replica, "INFO replication", "master_link_status:up");
     assertThat(replica.store().size()).isOne();
     assertThat(report(replica).isSuspect()).isFalse();
+  }
+
+  /** After a restart, the offset in that snapshot could outrank all nodes of its new shard. */
+  @Test
+  void replicaOfAnotherShard_isSuspect_untilItHasReplacedItsSnapshot() throws Exception {
+    Hydrion replica = addReplica(Map.of());
+    assertThat(call(replica, "SAVE")).isEqualTo("OK");
+    assertThat(call(second, "SET a new-shard")).isEqualTo("OK");
+
+    assertThat(call(replica, "CLUSTER REPLICATE " + id(second))).isEqualTo("OK");
+
+    await().atMost(PATIENCE).until(() -> !report(second).inSync().isEmpty());
+    await().atMost(PATIENCE).until(() -> !report(replica).isSuspect());
+    assertThat(TestServers.settings(replica).resolve("dump.rdb"))
+        .content(ISO_8859_1)
+        .contains("new-shard");
   }
 
   /** The second copy shows that the replica has dealt with the first. */

@@ -106,7 +106,7 @@ public final class ClusterAgent implements AutoCloseable {
    * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
    * @param inSync the replicas that have all acknowledged writes, as {@code host:port}
-   * @param isSuspect whether it is about to save its keys for the last time, or has dropped them
+   * @param isSuspect whether it is about to save its keys for the last time, or is replacing them
    * @param acceptsLoss see {@link Heartbeat#acceptsLoss}
    */
   public record Progress(

@@ -14,8 +14,8 @@ import java.util.Set;
  * @param isLeaving whether it is about to stop, and no longer serves
  * @param isRestarted whether it has had no lease since it started, and so may have lost keys
  * @param isSuspect whether it may lack writes that it has confirmed as a replica: it has restarted
- *     since it was found in sync, is saving its keys in order to stop, or has dropped them for a
- *     full sync
+ *     since it was found in sync, is saving its keys in order to stop, or is replacing them or its
+ *     files in a full sync
  * @param acceptsLoss whether its settings prefer serving with lost writes to not serving
  */
 public record Heartbeat(

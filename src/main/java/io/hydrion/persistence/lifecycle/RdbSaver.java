@@ -140,6 +140,11 @@ public final class RdbSaver implements AutoCloseable {
     return stats.beganSeconds >= 0;
   }
 
+  /** Whether a background save is scheduled or running. */
+  public boolean isPending() {
+    return scheduled || isRunning();
+  }
+
   /** How many changes there have been since the start. */
   private long dirty() {
     return context.telemetry().counters().totals().dirty();
@@ -162,10 +167,10 @@ public final class RdbSaver implements AutoCloseable {
     if (!snapshots.acquire()) {
       return false;
     }
-    scheduled = false;
     dropped = false;
     triedSeconds = seconds();
     stats = stats.began(triedSeconds);
+    scheduled = false; // only now, for isPending
     Snapshot snapshot = begin();
     snapshots.finishInBackground("hydrion-snapshot", () -> finishInBackground(snapshot));
     LOG.info("Background saving started");
