@@ -144,7 +144,10 @@ public final class Cluster implements AutoCloseable {
     inSync = new InSyncReplicas(context, replication, view);
     replication.ackTracker().setInSync(inSync::offset);
     replication.setMayTakeOver(this::mayTakeOver);
-    context.flags().setAwaitsRole(() -> quorum.isStartingOrStopping() && !hasMajority());
+    // A lease may come while the files load, before the node has taken its role.
+    context
+        .flags()
+        .setAwaitsRole(() -> !hasJoined || (quorum.isStartingOrStopping() && !hasMajority()));
     executor.setInterceptor(interceptor);
   }
 
