@@ -134,7 +134,8 @@ final class ClusterMember implements AutoCloseable {
     }
   }
 
-  private static Progress progress(Engine engine) {
+  /** What a node reports about its data. */
+  static Progress progress(Engine engine) {
     Cluster cluster = engine.cluster();
     SlotMigrations moves = engine.migrations();
     ReplicationHistory history = engine.replication.history();
@@ -143,7 +144,7 @@ final class ClusterMember implements AutoCloseable {
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size() > 0,
         cluster == null ? Set.of() : cluster.inSync().report(cluster.leaseEpoch()),
-        (moves != null && moves.isStopping()) || engine.replication.hasDroppedKeys(),
+        (moves != null && moves.isStopping()) || engine.replication.isReplacingData(),
         acceptsLoss(engine));
   }
 
