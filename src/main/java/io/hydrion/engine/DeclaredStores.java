@@ -1,6 +1,5 @@
 package io.hydrion.engine;
 
-import io.hydrion.store.tier.TierException;
 import static io.hydrion.config.Directives.STORE;
 
 import io.hydrion.config.ConfigException;
@@ -12,6 +11,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
 import io.hydrion.store.policy.EvictionPolicies;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.text.QuotedWords;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -118,11 +118,10 @@ public final class StoreRules {
       throw new CommandError(Errors.OUT_OF_MEMORY);
     } else if (!(stores.tier() instanceof Stores.Tier tier)) {
       return;
-    } else if (tier.disk().writeFailure() instanceof TierException failure
-        && tier.disk().tombstoneMemory() > worker.context().budget().transientMax()
-        && request.hasFlag(CommandFlags.WRITE)
-        && !request.command().keySpecs().isEmpty()) {
-      throw failure; // each deletion from it takes memory
+    } else if (request.command().has(CommandFlags.WRITE)
+        && tier.disk().writeFailure() instanceof TierException failure
+        && wouldPileUp(request, tier)) {
+      throw failure;
     } else if (!request.command().hasOneKey()) {
       // A key that came into the index later would move the others under the handler.
       boolean unused =
@@ -134,6 +133,20 @@ public final class StoreRules {
               });
       entry.clear();
     }
+  }
+
+  /** Whether a write would add to much memory that only a working disk can free. */
+  private boolean wouldPileUp(Request request, Stores.Tier tier) {
+    if (request.command().keySpecs().isEmpty()) {
+      return false;
+    }
+    // Even EXPIRE makes a value dirty, and each deletion leaves a tombstone.
+    return tier.disk().tombstoneMemory() > worker.context().budget().transientMax()
+        || (needsValue(request)
+            && !request.isReplaying()
+            && stores.of(request.db().index()) instanceof NamedStore store
+            && store.isTiered()
+            && store.hasOutrunDisk());
   }
 
   /** Points the entry at a key of a command, and returns its partition. */

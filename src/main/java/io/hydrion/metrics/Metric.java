@@ -124,6 +124,8 @@ public enum Metric {
   SYNC_PARTIAL_ERR(GAUGE, "replica_partial_resync_denied", "Partial syncs refused"),
   CLUSTER_ENABLED(GAUGE, "1 in cluster mode"),
   CLUSTER_IS_LEADER(GAUGE, "1 if this node leads the voters"),
+  CLUSTER_VOTERS(GAUGE, "Nodes that vote on the topology; 0 without a leader"),
+  CLUSTER_REPLICAS_IN_SYNC(GAUGE, "Replicas of all shards that are in sync"),
   CLUSTER_QUORUM_TOLERANCE(GAUGE, "How many more voters may fail; negative without a majority"),
   CLUSTER_SHARD_TOLERANCE(GAUGE, "How many more nodes of the weakest shard may fail"),
   CLUSTER_SET_ASIDE_FILES(GAUGE, "Files with data that this node has dropped, and others may lack"),

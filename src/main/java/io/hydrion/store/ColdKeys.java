@@ -581,7 +581,8 @@ public final class ColdKeys {
     if (!entry.isCold()) {
       loads++;
       markClean(entry, length);
-      if (entry.hasFieldExpiry()) { // its fields expire without notice
+      if (entry.hasFieldExpiry()
+          && disk.writeFailure() == null) { // its fields expire without notice
         beforeChange(entry);
       }
     }

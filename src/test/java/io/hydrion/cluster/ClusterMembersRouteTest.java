@@ -92,6 +92,9 @@ class ClusterMembersRouteTest {
                   assertThat(all.get("state").asText()).isEqualTo("ok");
                   assertThat(all.get("voters")).contains(all.get("leader"));
                   assertThat(all.get("quorumTolerance").asInt(-1)).isZero();
+                  assertThat(get(primary, "/metrics", "default:x").body())
+                      .contains("redis_cluster_replicas_in_sync 1\n")
+                      .contains("redis_cluster_voters " + all.get("voters").size() + "\n");
                   assertThat(all.get("members").findValuesAsText("primary"))
                       .containsOnly("null", id);
                   assertDescribed(all, schema);

@@ -18,6 +18,7 @@ import io.hydrion.acl.Denial;
 import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.replication.ReplicationReport;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;
@@ -146,6 +147,10 @@ public final class InfoSections {
     if (sources.cluster().get() instanceof Cluster cluster) {
       ClusterHealth health = cluster.quorum().health();
       out.put(Metric.CLUSTER_IS_LEADER, health.leader().equals(cluster.id()) ? 1 : 0);
+      out.put(Metric.CLUSTER_VOTERS, health.voters().size());
+      out.put(
+          Metric.CLUSTER_REPLICAS_IN_SYNC,
+          cluster.view().topology().nodes().stream().filter(Node::isInSync).count());
       out.put(Metric.CLUSTER_QUORUM_TOLERANCE, health.quorumTolerance());
       out.put(Metric.CLUSTER_SHARD_TOLERANCE, health.leastShardTolerance());
       out.put(Metric.CLUSTER_SET_ASIDE_FILES, sources.persistence().setAside().count());

@@ -1,7 +1,5 @@
 package io.hydrion.command.server;
 
-import io.hydrion.store.tier.TierException;
-import io.hydrion.execution.CommandHandler;
 import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.commandspec.CommandFlags.ALL_SHARDS;
 import static io.hydrion.commandspec.CommandFlags.MAY_REPLICATE;
@@ -20,6 +18,7 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
@@ -30,6 +29,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
+import io.hydrion.store.tier.TierException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;

@@ -1,9 +1,9 @@
 package io.hydrion.execution.tier;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
@@ -267,6 +267,7 @@ class TieringTest extends StoreServers {
     assertThat(number(server, "s", "tier_failing")).isEqualTo(1);
     check(server.client(), "SET elsewhere v", "OK");
     checkAll(client, 100);
+    IntStream.range(100, KEYS).forEach(i -> run(client, "EXPIRE key-" + i + " 1000"));
     assertThat(number(server, "s", "used_memory")).isLessThan(LIMIT + LIMIT / 8);
     assertThat((List<?>) run(client, "KEYS key-*")).hasSize(KEYS - 100);
     check(client, "SAVE", "OK");
@@ -314,7 +315,8 @@ class TieringTest extends StoreServers {
     HydrionClient client = in(server, "s");
     check(client, "HSETEX hash EX 50 FIELDS 1 f " + value(0), 1L);
     fill(server, " EX 100");
-    IntStream.range(0, 200).forEach(i -> run(client, "SETEX large" + i + " 100 " + value(i).repeat(150)));
+    IntStream.range(0, 200)
+        .forEach(i -> run(client, "SETEX large" + i + " 100 " + value(i).repeat(150)));
     await().atMost(PATIENCE).until(() -> number(server, "s", "tier_file_bytes") > 20_000_000);
     check(client, "PERSIST key-7", 1L);
     check(client, "TTL key-8", 100L);
