@@ -556,7 +556,7 @@ public final class Engine implements AutoCloseable {
         isLogged
             ? context.flags().diskError() == null
                 && !persistence.durability().aofRewriter().isBeginningLog()
-            : persistence.rdbSaver().changes() == 0 && !context.settings().get(APPENDONLY);
+            : persistence.rdbSaver().isSavedOnShutdown() && !context.settings().get(APPENDONLY);
     if (isSaved && !persistence.loading().isRunning()) {
       context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);
       persistence.durability().onEnd(() -> tierDirectory.checkpoint(isLogged));

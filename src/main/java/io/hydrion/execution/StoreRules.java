@@ -54,6 +54,10 @@ public final class StoreRules {
           "object|freq",
           "object|idletime");
 
+  /** Writes that Redis allows when memory is full, although they can add to it without end. */
+  private static final Set<String> GROWING =
+      Set.of("rename", "renamenx", "smove", "xreadgroup", "xclaim", "xautoclaim");
+
   private static final List<String> PLAIN_SET =
       List.of("ex", "px", "exat", "pxat", "nx", "xx", "keepttl");
 
@@ -78,14 +82,32 @@ public final class StoreRules {
   /** Whether the running command has brought a value into memory. */
   private boolean hasLoaded;
 
+  /** How much of that it has done under its locks. */
+  private long loadedBytes;
+
   /**
    * A key to bring into memory.
    *
    * @param isAhead whether it is for a later command of a pipeline
    */
   public record Wanted(int database, byte[] key, boolean withValue, boolean isAhead) {
-    /** Reads it if it is on disk, and returns about how many bytes. The caller holds no lock. */
-    public long prefetch(Keyspace keyspace) {
+    /**
+     * Reads those of some keys that are on disk, up to {@link #loadMax}. The caller holds no lock.
+     *
+     * @param aheadMax from how many bytes on it reads no more for later commands
+     * @return the memory that this has taken
+     */
+    public static long prefetch(ServerContext context, List<Wanted> keys, long aheadMax) {
+      long bytes = 0;
+      for (Wanted each : keys) {
+        if (bytes < (each.isAhead ? aheadMax : loadMax(context, each.database))) {
+          bytes += each.prefetch(context.keyspace());
+        }
+      }
+      return bytes;
+    }
+
+    private long prefetch(Keyspace keyspace) {
       Entry entry = new Entry().key(key, 0, key.length, keyspace.seed());
       Partition partition = keyspace.shardOfSlot(entry.slot()).partition(database);
       return partition != null && partition.cold() instanceof ColdKeys cold
@@ -109,11 +131,12 @@ public final class StoreRules {
     Authorization.requireDatabases(request);
     if (!stores.exists(request.db().index()) && !request.isGlobal()) {
       throw new CommandError("ERR the selected store has been dropped");
-    } else if (worker.isNested()
-        && request.command().has(CommandFlags.DENYOOM)
+    } else if (request.command().has(CommandFlags.WRITE)
         && !request.isReplaying()
         && stores.of(request.db().index()) instanceof NamedStore store
-        && store.isOverrun()) {
+        && (request.command().has(CommandFlags.DENYOOM)
+            ? worker.isNested() && store.isOverrun()
+            : GROWING.contains(request.command().name()) && store.isStalled())) {
       store.count(NamedStore.Count.REJECTED_WRITES);
       throw new CommandError(Errors.OUT_OF_MEMORY);
     } else if (!(stores.tier() instanceof Stores.Tier tier)) {
@@ -234,17 +257,29 @@ public final class StoreRules {
     if (stores.tier() != null) {
       request.route((command, i) -> want(command, i, false));
       try {
-        takeWanted().forEach(key -> hasLoaded |= key.prefetch(keyspace) > 0);
+        hasLoaded |= Wanted.prefetch(worker.context(), takeWanted(), 0) > 0;
       } catch (TierException | StoreFullException e) {
         // The command will get the error.
       }
     }
   }
 
+  /** From how many bytes on one command loads no more values: they would displace other stores. */
+  public static long loadMax(ServerContext context, int database) {
+    long limit = context.keyspace().stores().options(database).maxmemory();
+    return Math.max(limit, context.budget().transientMax());
+  }
+
   /** Gives a record that a command has found its value, if that is on disk and needed. */
   void load(Request request, ColdKeys cold, Entry found) {
-    if (found.isCold() && needsValue(request)) {
-      cold.load(found);
+    // Commands for strings only look at the type of other values.
+    if (found.isCold()
+        && needsValue(request)
+        && (found.isString() || !request.command().group().equals("string"))) {
+      if (loadedBytes > loadMax(worker.context(), request.db().index()) && !request.isReplaying()) {
+        throw new CommandError("OOM the command needs more values from disk than fit in its store");
+      }
+      loadedBytes += cold.load(found);
       hasLoaded = true;
     }
     cold.used(found, worker.nowMillis());
@@ -269,6 +304,7 @@ public final class StoreRules {
   public void demote(Request request) {
     boolean mayHaveGrown = hasLoaded || request.hasFlag(CommandFlags.CHANGES);
     hasLoaded = false;
+    loadedBytes = 0;
     if (stores.forcedEngine() != StoreOptions.Engine.MEMORY) {
       demoteAll();
     } else if (mayHaveGrown && stores.of(request.db().index()) instanceof NamedStore store) {

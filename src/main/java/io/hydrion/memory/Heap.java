@@ -145,7 +145,7 @@ public final class Heap {
   }
 
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
-  static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
+  public static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
     long needed = length - (usesReserve ? reserve() : 0);
     if (!fits(needed)) { // this may wait for a cycle, which should not hold up others
       return null;

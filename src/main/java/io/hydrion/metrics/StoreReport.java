@@ -97,7 +97,7 @@ public final class StoreReport {
     if (store.isTiered() || store.sumCold(ColdKeys::onDisk) > 0) {
       fields.put("keys_on_disk", store.sumCold(ColdKeys::onDisk));
       fields.put("used_disk", store.sumCold(ColdKeys::diskBytes));
-      addTier(store.tier(), fields);
+      addTier(store, fields);
     }
     if (options.engine() == StoreOptions.Engine.DISK || store.hasAbsentKeys()) {
       fields.put("filter_keys", store.sumCold(ColdKeys::absent));
@@ -120,8 +120,9 @@ public final class StoreReport {
   }
 
   /** Figures of the tier, which all stores share. */
-  private static void addTier(@Nullable DiskTier disk, Map<String, Object> fields) {
-    TierException failure = disk == null ? null : disk.writeFailure();
+  private static void addTier(NamedStore store, Map<String, Object> fields) {
+    DiskTier disk = store.tier();
+    TierException failure = store.tierFailure();
     fields.put("tier_status", failure == null ? "ok" : String.valueOf(failure.getMessage()));
     fields.put("tier_failing", failure == null ? 0L : 1L);
     fields.put("tier_file_bytes", disk == null ? 0 : disk.fileBytes());

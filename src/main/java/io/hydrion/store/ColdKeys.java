@@ -427,7 +427,7 @@ public final class ColdKeys {
     }
     try {
       if (bodyLength(entry) < 0) {
-        if (!Heap.hasRoomFor(entry.isString() ? bytes : 3 * bytes)) {
+        if (bytes > PIECE && !entry.isString() && !Heap.hasReserveFor(3 * bytes)) {
           return false;
         }
         write(entry, how.compression);
@@ -554,9 +554,15 @@ public final class ColdKeys {
     return stub != null;
   }
 
-  /** Replaces a stub by its record. The entry's key must not lie in that stub. */
-  public void load(Entry entry) {
+  /**
+   * Replaces a stub by its record. The entry's key must not lie in that stub.
+   *
+   * @return the memory that this has taken, in bytes
+   */
+  public long load(Entry entry) {
+    long before = partition.memory();
     open(entry, (from, record) -> install(entry, entry, from, record));
+    return partition.memory() - before;
   }
 
   /** Stores what has been read, for a key that is absent or a stub. */
@@ -597,7 +603,7 @@ public final class ColdKeys {
    * Brings a key into memory, and holds the lock only before and after it reads. Does nothing if
    * the key changes meanwhile. The caller holds no lock.
    *
-   * @return about how many bytes it has read
+   * @return the memory that this has taken, in bytes
    */
   public long prefetch(Entry entry, boolean withValue) {
     int stripe = entry.hash & STRIPES - 1;
@@ -615,6 +621,7 @@ public final class ColdKeys {
     if (stub == null) {
       return 0;
     }
+    long[] taken = {0};
     BiConsumer<Partition, Entry> installer =
         (from, record) -> {
           shard.lock();
@@ -622,7 +629,9 @@ public final class ColdKeys {
             if (!partition.isDropped()
                 && versions[stripe] == version
                 && needsRead(entry, withValue)) {
+              long before = partition.memory();
               install(entry, stub, from, record);
+              taken[0] = partition.memory() - before;
             }
           } finally {
             shard.unlock();
@@ -633,7 +642,7 @@ public final class ColdKeys {
     } else {
       installer.accept(partition, stub);
     }
-    return ColdRecord.bodyLength(stub);
+    return taken[0];
   }
 
   // ---- scans. Stubs from disk belong to no partition.

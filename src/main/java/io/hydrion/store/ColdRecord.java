@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import org.jspecify.annotations.Nullable;
 import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.StoreFullException;
@@ -25,6 +26,7 @@ public final class ColdRecord {
   private static final int VALUE_LENGTH = 2;
   private static final int PLAIN_LENGTH = 6;
   private static final int HEAD = 10;
+  private static final int SMALL = 64 * 1024;
 
   /** Shorter values gain too little, and longer ones would hold a lock for too long. */
   private static final int COMPRESSED_MIN = 128;
@@ -44,7 +46,10 @@ public final class ColdRecord {
   private ColdRecord() {}
 
   static byte[] allocate(int length) {
-    byte[] array = Heap.tryBytes(length);
+    return required(Heap.tryBytes(length), length);
+  }
+
+  private static byte[] required(byte @Nullable [] array, int length) {
     if (array == null) {
       throw StoreFullException.beforeChanges(length);
     }
@@ -66,7 +71,9 @@ public final class ColdRecord {
     boolean tries = codec != Compression.NONE && len >= COMPRESSED_MIN && len <= COMPRESSED_MAX;
     byte[] compressed = tries ? Compressor.compress(codec, a, off, len) : a;
     boolean pays = tries && HEAD + compressed.length <= len - len / 8;
-    byte[] body = allocate(HEAD + (pays ? compressed.length : len));
+    int length = HEAD + (pays ? compressed.length : len);
+    // It may use the heap's reserve, or a full heap could not be relieved.
+    byte[] body = length < SMALL ? new byte[length] : required(Heap.tryBytes(length, true), length);
     body[0] = (byte) entry.encoding().id();
     body[CODEC] = (byte) (pays ? codec : Compression.NONE).ordinal();
     Bytes.putInt(body, VALUE_LENGTH, entry.valueLength);

@@ -31,8 +31,14 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   private static final int FUTILE_DRAWS_MAX = 32;
 
+  /** What cannot leave may exceed the limit by as much again, or by this. */
+  private static final long STUCK_BYTES_MIN = 4 << 20;
+
   private final Keyspace keyspace;
   private final LongAdder[] counts = new LongAdder[Count.values().length];
+
+  /** Whether no value could leave its memory at the last attempt. */
+  private volatile boolean isStuck;
 
   private volatile int database;
   private volatile StoreDefinition definition = StoreDefinition.DEFAULT;
@@ -160,12 +166,12 @@ public final class NamedStore implements EvictionPolicy.Store {
   /** The error for writes if it has no room and cannot make any; else null. */
   public @Nullable String refusal() {
     if (isTiered() && !isWithinLimit()) {
-      try {
-        if (keyspace.stores().openTier().disk().writeFailure() instanceof TierException failure) {
-          throw failure;
-        }
-      } catch (TierException failure) {
+      if (tierFailure() instanceof TierException failure) {
         return failure.getMessage();
+      }
+      long limit = options().maxmemory();
+      if (isStuck && memory() - limit > Math.max(limit, STUCK_BYTES_MIN)) {
+        return "OOM command not allowed when used memory > 'maxmemory'.";
       }
     }
     EvictionPolicy.Scope scope = keyspace.stores().policy(database).scope();
@@ -194,10 +200,20 @@ public final class NamedStore implements EvictionPolicy.Store {
             || (isTiered() && !canHold(sumCold(ColdKeys::diskBytes) / 2)));
   }
 
+  /** Whether it has twice its memory, and cannot make room. */
+  public boolean isStalled() {
+    return isLimited() && memory() / 2 > options().maxmemory() && refusal() != null;
+  }
+
   // ---- the disk tier
 
   public boolean isTiered() {
     return options().engine() != StoreOptions.Engine.MEMORY;
+  }
+
+  /** See {@link Stores#tierFailure}. */
+  public @Nullable TierException tierFailure() {
+    return keyspace.stores().tierFailure();
   }
 
   /** Null until a store has needed it. */
@@ -281,6 +297,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     } catch (TierException e) {
       LOG.debug("Values stay in memory", e);
     }
+    isStuck = freed == 0 && (takesLarge || isStuck);
     return freed;
   }
 

@@ -56,6 +56,7 @@ public final class Stores {
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
 
   private volatile @Nullable Tier tier;
+  private volatile @Nullable TierException openFailure;
   private volatile Supplier<Tier> opener =
       () -> {
         throw new TierException("does not exist", null);
@@ -241,8 +242,21 @@ public final class Stores {
   public NamedStore put(StoreDefinition next, boolean isNew) {
     if (isNew) {
       requireEmptyIfPersistenceChanges(next.number(), next.options());
+      requireRoomWithoutDisk(next);
     }
     return define(next, false);
+  }
+
+  /** Reads would otherwise evict keys, one by one, or take the store beyond its limit. */
+  private void requireRoomWithoutDisk(StoreDefinition next) {
+    if (exists(next.number())
+        && of(next.number()) instanceof NamedStore store
+        && store.isTiered()
+        && next.options().engine() == StoreOptions.Engine.MEMORY
+        && next.options().maxmemory() > 0
+        && store.sum(Partition::memory) + store.sumCold(ColdKeys::diskBytes) > next.options().maxmemory()) {
+      throw new IllegalArgumentException("ENGINE memory needs a MAXMEMORY that holds the data on disk");
+    }
   }
 
   /** The files would have only a part of the history of its keys. */
@@ -330,10 +344,20 @@ public final class Stores {
   public Tier openTier() {
     Tier open = tier;
     if (open == null) {
-      open = opener.get();
+      try {
+        open = opener.get();
+      } catch (TierException e) {
+        openFailure = e;
+        throw e;
+      }
       tier = open;
     }
     return open;
+  }
+
+  /** Why the tier could not be opened or written at the last attempt; null if it could. */
+  public @Nullable TierException tierFailure() {
+    return tier instanceof Tier open ? open.disk.writeFailure() : openFailure;
   }
 
   /** Sets what gives the tier: the same at each call. */
@@ -341,13 +365,15 @@ public final class Stores {
     opener = value;
   }
 
-  /** Visits all that is on disk, without locks. */
+  /** Visits all that is on disk, also of the databases that are being loaded, without locks. */
   public void forEachCold(ColdVisitor visitor) {
-    for (int database = 0; database < databases; database++) {
-      for (int i = 0; i < keyspace.shardCount(); i++) {
-        Partition partition = keyspace.shard(i).partition(database);
-        if (partition != null && partition.cold() instanceof ColdKeys cold) {
-          visitor.visit(database, cold);
+    for (int first : List.of(0, capacity)) {
+      for (int database = first; database < first + databases; database++) {
+        for (int i = 0; i < keyspace.shardCount(); i++) {
+          Partition partition = keyspace.shard(i).partition(database);
+          if (partition != null && partition.cold() instanceof ColdKeys cold) {
+            visitor.visit(database, cold);
+          }
         }
       }
     }

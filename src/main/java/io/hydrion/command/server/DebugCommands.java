@@ -230,7 +230,7 @@ public final class DebugCommands {
       boolean found = partition != null && partition.find(entry); // even if it has expired
       if (found) {
         if (entry.isCold() && partition != null && partition.cold() instanceof ColdKeys cold) {
-          cold.load(entry);
+          long unused = cold.load(entry);
         }
         if (entry.isCompressed()) {
           ColdRecord.pointAtDecompressed(entry);

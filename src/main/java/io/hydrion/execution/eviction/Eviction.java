@@ -298,6 +298,9 @@ public final class Eviction {
   /** As {@link #evict}, with one policy after the other. */
   private boolean evictForServer(
       Worker worker, int database, long bytes, @Nullable BooleanSupplier isNeeded) {
+    for (NamedStore store : stores.all()) { // what it has beyond its limit goes before others' keys
+      long unused = store.demote(store.options().maxmemory(), context.clock().millis(), true);
+    }
     for (int tries = stores.all().size() + 2; tries > 0; tries--) {
       if (stores.isUsed() && policyFor(-1) == null && demote(bytes, isNeeded)) {
         return true;

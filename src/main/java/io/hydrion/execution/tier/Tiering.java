@@ -1,5 +1,6 @@
 package io.hydrion.execution.tier;
 
+import io.hydrion.util.io.OsErrors;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.ServerContext;
@@ -46,6 +47,10 @@ public final class Tiering implements AutoCloseable {
   private static final long IDLE_SECONDS = 10;
   private static final long TICK_MILLIS = 100;
   private static final int TICKS_PER_COMPACTION = 50;
+
+  /** Compactions of everything take this share of the time at most. */
+  private static final int COMPACTION_PARTS = 10;
+
   private static final long WAIT_NANOS = 1_000_000;
 
   /** Values that are loaded ahead for a pipeline take this share of the store at most. */
@@ -78,6 +83,7 @@ public final class Tiering implements AutoCloseable {
 
   private final AtomicBoolean isTicking = new AtomicBoolean();
   private final AtomicBoolean isCompacting = new AtomicBoolean();
+  private volatile long nextCompactionNanos = System.nanoTime();
 
   /** Held while keys on disk are expired, so that a purge can wait for those under way. */
   private final Object expiring = new Object();
@@ -126,11 +132,7 @@ public final class Tiering implements AutoCloseable {
                     makeRoom(store);
                     left = Math.min(left, store.options().maxmemory() / AHEAD_PARTS);
                   }
-                  for (StoreRules.Wanted key : keys) {
-                    if ((left > 0 || !key.isAhead()) && !threads.isShutdown()) {
-                      left -= key.prefetch(keyspace);
-                    }
-                  }
+                  long unused = StoreRules.Wanted.prefetch(context, keys, left);
                 },
                 session.output()::resume));
   }
@@ -279,7 +281,7 @@ public final class Tiering implements AutoCloseable {
   }
 
   private boolean expire(Worker worker, int database, ColdKeys cold) {
-    if (!expiry.isActive()) {
+    if (!expiry.isActive() || database >= stores.capacity()) {
       return true;
     }
     List<byte[]> due = cold.takeDue(worker.nowMillis(), EXPIRED_PER_STEP);
@@ -315,17 +317,20 @@ public final class Tiering implements AutoCloseable {
     long files = disk.fileBytes();
     liveBytesMax = Math.max(liveBytesMax, Math.max(live[0], files / 4));
     boolean hasShrunk = live[0] <= liveBytesMax / 2 && files > 2 * live[0] + GARBAGE_MIN;
-    if (hasShrunk && isCompacting.compareAndSet(false, true)) {
+    if (hasShrunk && System.nanoTime() - nextCompactionNanos >= 0 && isCompacting.compareAndSet(false, true)) {
       liveBytesMax = live[0];
       threads.execute(() -> attempt(() -> compact(disk), () -> isCompacting.set(false)));
     }
   }
 
-  private static void compact(DiskTier disk) {
+  private void compact(DiskTier disk) {
+    long began = System.nanoTime();
     try {
       disk.compact();
     } catch (IOException e) {
-      throw new TierException("cannot be compacted: " + e.getMessage(), e);
+      throw new TierException("cannot be compacted: " + OsErrors.text(e), e);
+    } finally { // it is in vain while a snapshot holds the garbage
+      nextCompactionNanos = began + COMPACTION_PARTS * (System.nanoTime() - began);
     }
   }
 

@@ -50,6 +50,7 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Nothing is saved any more: the server is shutting down. */
   private volatile boolean settled;
+  private volatile boolean isSavedOnShutdown;
 
   /** A background save is to begin as soon as possible. */
   private volatile boolean scheduled;
@@ -138,6 +139,11 @@ public final class RdbSaver implements AutoCloseable {
   /** Whether a background save is running. */
   public boolean isRunning() {
     return stats.beganSeconds >= 0;
+  }
+
+  /** Whether the file has been written for the shutdown, and nothing has changed since. */
+  public boolean isSavedOnShutdown() {
+    return isSavedOnShutdown && changes() == 0;
   }
 
   /** Whether a background save is scheduled or running. */
@@ -433,6 +439,7 @@ public final class RdbSaver implements AutoCloseable {
     stopBackground();
     pause.holdWrites(); // or later writes would be lost
     boolean worked = save();
+    isSavedOnShutdown = worked;
     if (!worked) {
       pause.releaseWrites();
     }

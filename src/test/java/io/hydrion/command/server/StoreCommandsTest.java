@@ -129,6 +129,19 @@ class StoreCommandsTest extends StoreServers {
     await().until(() -> number(server, "pages", "used_memory") <= 1 << 20);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"RENAME k%d %s", "XREADGROUP GROUP g %d%s STREAMS stream >"})
+  void writesThatAFullServerAllows_endAtTwiceTheLimit(String command) {
+    Hydrion server = start("a", "store s maxmemory 1mb policy noeviction");
+    HydrionClient client = in(server, "s");
+    check(client, "XGROUP CREATE stream g 0 MKSTREAM", "OK");
+    fill(client, "k", 100);
+    assertThat(IntStream.range(0, 100).mapToObj(i -> run(client, command.formatted(i, KB.repeat(100) + i))))
+        .contains(OOM);
+    assertThat(number(server, "s", "used_memory")).isLessThan(2_300_000);
+    check(client, "DEL stream", 1L);
+  }
+
   @Test
   void fullServer_sparesStoresWithALimit_andThoseThatEvictNothing() {
     Hydrion server =

@@ -1,5 +1,7 @@
 package io.hydrion.execution.tier;
 
+import io.hydrion.config.ShutdownOption;
+import java.nio.file.StandardCopyOption;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -384,6 +386,47 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  void snapshotThatIsPutInPlaceBeforeTheStop_isLoaded() throws IOException {
+    Hydrion server = startWith("", "save 3600 1");
+    HydrionClient client = fill(server, "");
+    check(client, "SAVE", "OK");
+    Path backup = Files.copy(directory.resolve("a/dump.rdb"), directory.resolve("backup"));
+    check(client, "SET key-0 mistake", "OK");
+    check(client, "SAVE", "OK");
+    Files.copy(backup, directory.resolve("a/dump.rdb"), StandardCopyOption.REPLACE_EXISTING);
+    assertThat(server.requestStop(Set.of(ShutdownOption.NOSAVE))).isTrue();
+    server.close();
+    checkAll(in(startWith("", "save 3600 1"), "s"), 0);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"RPUSH list %s", "SET %s v"})
+  void whatCannotLeaveMemory_isBounded(String command) {
+    Hydrion server = startWith(" policy noeviction");
+    HydrionClient client = in(server, "s");
+    String padding = "x".repeat(100_000);
+    assertThat(IntStream.range(0, 100).mapToObj(i -> run(client, command.formatted(i + padding))))
+        .contains(OOM);
+    assertThat(number(server, "s", "used_memory")).isLessThan(5 << 20);
+  }
+
+  @Test
+  void commandForMoreValuesThanFit_displacesNoOtherKeys() {
+    Hydrion server = startWith("", "maxmemory 30mb", "maxmemory-policy allkeys-lru", "tier-memory 4mb");
+    HydrionClient client = in(server, "s");
+    IntStream.range(0, 1000).forEach(i -> run(server.client(), "SET k" + i + " " + value(i)));
+    StringBuilder keys = new StringBuilder();
+    for (int i = 0; i < 400; i++) {
+      check(client, "SADD set" + i + " " + value(0).repeat(100), 1L);
+      keys.append(" set").append(i);
+    }
+    assertThat(run(client, "SUNION" + keys)).asString().startsWith("-OOM the command needs more");
+    assertThat((List<?>) run(client, "MGET" + keys)).hasSize(400).containsOnlyNulls();
+    check(client, "SCARD set7", 1L);
+    check(server.client(), "DBSIZE", 1000L);
+  }
+
+  @Test
   void tierThatCannotBeOpened_isReportedBeforeAnyKeyNeedsIt() {
     String error = "cannot be opened: storage-engine must be one of faulty, rocksdb";
     assertThatThrownBy(() -> startWith("", "storage-engine none")).hasMessageContaining(error);
@@ -396,6 +439,7 @@ class TieringTest extends StoreServers {
   void engine_canBeChanged() {
     Hydrion server = startWith("");
     HydrionClient client = fill(server, "");
+    assertThat(run(client, "STORE.ALTER s ENGINE memory")).asString().contains("holds the data");
     for (String next : List.of("hybrid", "disk", "hybrid", "memory MAXMEMORY 0")) {
       check(client, "STORE.ALTER s ENGINE " + next, "OK");
       checkAll(client, 0);
