@@ -40,8 +40,7 @@ public final class RdbSerializer implements ColdRecord.Serializer {
   @Override
   public byte[] write(Partition partition, Entry entry) {
     RdbOutput out = new RdbOutput(false);
-    RdbWriter writer = new RdbWriter(out);
-    writer.writeValue(partition, entry);
+    new RdbWriter(out, true).writeValue(partition, entry);
     return Arrays.copyOf(out.array(), out.size());
   }
 

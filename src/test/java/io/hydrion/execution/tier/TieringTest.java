@@ -427,6 +427,15 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  void stream_comesBackWithAllItsTimes() {
+    HydrionClient client = start("a", "tier-every-value " + engine).client();
+    check(client, "XGROUP CREATE s g $ MKSTREAM", "OK");
+    run(client, "XREADGROUP GROUP g reader STREAMS s >");
+    clock.advanceMillis(100);
+    assertThat(run(client, "XINFO CONSUMERS s g")).asString().contains("idle, 100, inactive, -1");
+  }
+
+  @Test
   void tierThatCannotBeOpened_isReportedBeforeAnyKeyNeedsIt() {
     String error = "cannot be opened: storage-engine must be one of faulty, rocksdb";
     assertThatThrownBy(() -> startWith("", "storage-engine none")).hasMessageContaining(error);
