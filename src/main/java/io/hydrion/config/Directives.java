@@ -331,6 +331,8 @@ public final class Directives {
       text("tier-dirname", "tier").immutable().hiddenName();
   public static final Directive<Long> TIER_MEMORY =
       bytes("tier-memory", 4 * MIB, LONG_MAX, 48 * MIB).immutable().hiddenName();
+  public static final Directive<Boolean> TIER_SKIP_DAMAGED =
+      bool("tier-skip-damaged", "no").hiddenName();
   public static final Directive<StoreOptions.Engine> TIER_EVERY_VALUE =
       choice("tier-every-value", StoreOptions.Engine.class, "memory", "memory", "hybrid", "disk")
           .immutable()

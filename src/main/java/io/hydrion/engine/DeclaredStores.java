@@ -55,6 +55,22 @@ final class DeclaredStores {
     }
   }
 
+  /**
+   * Gives database 0 its engine before the data is loaded, which may be a file of Redis that is
+   * larger than the heap. Other stores wait: the log may have had earlier ones with their numbers.
+   */
+  static void prepareDefault(ServerContext context) {
+    for (StoreDefinition declared : context.settings().declaredStores()) {
+      try {
+        if (declared.number() == 0) {
+          NamedStore unused = context.keyspace().stores().define(declared, false);
+        }
+      } catch (IllegalArgumentException e) {
+        throw unusable(declared, e);
+      }
+    }
+  }
+
   /** Returns the command that has the same effect; empty if there was none. */
   private static List<String> apply(ServerContext context, StoreDefinition declared) {
     Stores stores = context.keyspace().stores();
@@ -64,7 +80,7 @@ final class DeclaredStores {
     } else if (declared.number() != StoreDefinition.ANY_NUMBER
         && declared.number() != saved.database()) {
       throw new IllegalArgumentException("it has been saved as database " + saved.database());
-    } else if (saved.options().equals(declared.options())) {
+    } else if (saved.options().equals(declared.options()) && declared.number() != 0) {
       return List.of();
     }
     return stores.alter(saved, declared.options(), true).definition().alteration();

@@ -121,13 +121,13 @@ public final class Engine implements AutoCloseable {
   final DiskPurge purge;
   final ClientLifecycle clients;
   final InfoSources sources;
-  final TierDirectory tierDirectory;
 
   private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
   private final Eviction eviction;
   private final Reclaimer reclaimer;
   private final Tiering tiering;
+  private final TierDirectory tierDirectory;
   private final Backend backend;
   private volatile Network network = new SocketNetwork();
   private volatile @Nullable Cluster cluster;
@@ -524,11 +524,24 @@ public final class Engine implements AutoCloseable {
                 cron));
   }
 
+  /** Others get their stores from their primary or their cluster. */
+  private boolean declaresStores() {
+    return context.settings().get(REPLICAOF).isEmpty() && cluster == null;
+  }
+
+  /** Prepares a server that keeps files for loading them. */
+  void beginLoading() {
+    tierDirectory.start();
+    if (declaresStores()) {
+      DeclaredStores.prepareDefault(context);
+    }
+  }
+
   /** Starts serving clients, once the dataset has been loaded. */
   public void beginService() {
     context.keyspace().stores().adoptReopened();
     replication.restore();
-    if (context.settings().get(REPLICAOF).isEmpty() && cluster == null) {
+    if (declaresStores()) {
       DeclaredStores.apply(context);
     }
     // Hashes whose fields have all expired meanwhile would otherwise still seem to exist.

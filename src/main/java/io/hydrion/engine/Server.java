@@ -187,7 +187,7 @@ public final class Server implements AutoCloseable {
     }
     try {
       if (isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY)) {
-        engine.tierDirectory.start();
+        engine.beginLoading();
         boolean saves = isProcess || settings.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
         if (saves) {

@@ -19,7 +19,6 @@ import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** The settings and statistics of a store, as STORE.INFO shows them. */
 public final class StoreReport {
@@ -122,7 +121,8 @@ public final class StoreReport {
   /** Figures of the tier, which all stores share. */
   private static void addTier(NamedStore store, Map<String, Object> fields) {
     DiskTier disk = store.tier();
-    TierException failure = store.tierFailure();
+    TierException failure =
+        store.tierFailure() == null && disk != null ? disk.readFailure() : store.tierFailure();
     fields.put("tier_status", failure == null ? "ok" : String.valueOf(failure.getMessage()));
     fields.put("tier_failing", failure == null ? 0L : 1L);
     fields.put("tier_file_bytes", disk == null ? 0 : disk.fileBytes());

@@ -708,22 +708,40 @@ public final class ColdKeys {
    * lock.
    *
    * @param slots null: all
+   * @param skipsDamage whether to leave out what cannot be read, and some keys next to it
    */
   public void forEach(
-      DiskTier.View snapshot, @Nullable BitSet slots, BiPredicate<Partition, Entry> visitor) {
+      DiskTier.View snapshot,
+      @Nullable BitSet slots,
+      boolean skipsDamage,
+      BiPredicate<Partition, Entry> visitor) {
     boolean[] goesOn = {true};
-    int end = shard.firstSlot() + shard.slots();
-    for (int slot = shard.firstSlot(), next; slot < end && goesOn[0]; slot = next) {
-      next = slots == null ? end : slot + 1;
-      if (slots == null || slots.get(slot)) {
-        scan(
-            snapshot,
-            TierKey.start(id, slot, 0),
-            TierKey.start(id, next, 0),
-            stub -> {
-              open(snapshot, stub, (from, record) -> goesOn[0] = visitor.test(from, record));
-              return goesOn[0];
-            });
+    // Places count through all slots.
+    long[] place = {shard.firstSlot() * TierKey.ORDERS};
+    long end = place[0] + shard.slots() * TierKey.ORDERS;
+    for (long leap = 1; place[0] < end && goesOn[0]; ) {
+      long from = place[0];
+      int slot = (int) (from / TierKey.ORDERS);
+      long until = slots == null ? end : (slot + 1) * TierKey.ORDERS;
+      try {
+        if (slots == null || slots.get(slot)) {
+          scan(
+              snapshot,
+              TierKey.start(id, 0, from),
+              TierKey.start(id, 0, until),
+              stub -> {
+                place[0] = TierKey.place(stub.slot, stub.hash);
+                open(snapshot, stub, (in, record) -> goesOn[0] = visitor.test(in, record));
+                return goesOn[0];
+              });
+        }
+        place[0] = until;
+      } catch (TierException e) {
+        if (!skipsDamage) {
+          throw e;
+        }
+        leap = place[0] == from ? 2 * leap : 1;
+        place[0] += leap;
       }
     }
   }

@@ -1,12 +1,12 @@
 package io.hydrion.store;
 
-import org.jspecify.annotations.Nullable;
 import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.tier.Compressor;
 import io.hydrion.util.Bytes;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The forms of a value that commands cannot use as it is.

@@ -254,8 +254,10 @@ public final class Stores {
         && store.isTiered()
         && next.options().engine() == StoreOptions.Engine.MEMORY
         && next.options().maxmemory() > 0
-        && store.sum(Partition::memory) + store.sumCold(ColdKeys::diskBytes) > next.options().maxmemory()) {
-      throw new IllegalArgumentException("ENGINE memory needs a MAXMEMORY that holds the data on disk");
+        && store.sum(Partition::memory) + store.sumCold(ColdKeys::diskBytes)
+            > next.options().maxmemory()) {
+      throw new IllegalArgumentException(
+          "ENGINE memory needs a MAXMEMORY that holds the data on disk");
     }
   }
 

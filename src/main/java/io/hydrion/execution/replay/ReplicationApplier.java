@@ -15,6 +15,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -257,6 +258,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       return;
     }
     if (context.keyspace().stores().tier() != null) {
+      requireDisk();
       worker.locks().release();
       worker.storeRules().prefetch(request);
     }
@@ -287,6 +289,16 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       start = after;
     }
     checkNotDiverged();
+  }
+
+  /** Waits for a failed disk by ending the connection: its stores would fill the heap. */
+  private void requireDisk() throws IOException {
+    Stores stores = context.keyspace().stores();
+    if (stores.tierFailure() instanceof TierException failure
+        && stores.all().stream().anyMatch(store -> store.isTiered() && store.hasOutrunDisk())) {
+      runBatch();
+      throw new IOException(failure.getMessage(), failure);
+    }
   }
 
   /** Runs a command. It is repeated for some time when memory is short: a full sync costs more. */

@@ -264,7 +264,7 @@ public final class TierDirectory implements AutoCloseable {
    * @param isLogged whether the files include a log
    */
   public void checkpoint(boolean isLogged) {
-    if (stores.tier() == null) {
+    if (!(stores.tier() instanceof Stores.Tier open) || open.disk().readFailure() != null) {
       return;
     }
     keyspace.locks().lock(keyspace.allShards());

@@ -1,6 +1,5 @@
 package io.hydrion.execution.tier;
 
-import io.hydrion.util.io.OsErrors;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.ServerContext;
@@ -23,6 +22,7 @@ import io.hydrion.store.tier.TierException;
 import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -317,7 +317,9 @@ public final class Tiering implements AutoCloseable {
     long files = disk.fileBytes();
     liveBytesMax = Math.max(liveBytesMax, Math.max(live[0], files / 4));
     boolean hasShrunk = live[0] <= liveBytesMax / 2 && files > 2 * live[0] + GARBAGE_MIN;
-    if (hasShrunk && System.nanoTime() - nextCompactionNanos >= 0 && isCompacting.compareAndSet(false, true)) {
+    if (hasShrunk
+        && System.nanoTime() - nextCompactionNanos >= 0
+        && isCompacting.compareAndSet(false, true)) {
       liveBytesMax = live[0];
       threads.execute(() -> attempt(() -> compact(disk), () -> isCompacting.set(false)));
     }

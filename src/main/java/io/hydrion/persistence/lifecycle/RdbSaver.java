@@ -50,6 +50,7 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Nothing is saved any more: the server is shutting down. */
   private volatile boolean settled;
+
   private volatile boolean isSavedOnShutdown;
 
   /** A background save is to begin as soon as possible. */

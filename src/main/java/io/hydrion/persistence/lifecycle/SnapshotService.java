@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.RDBCOMPRESSION;
 import static io.hydrion.config.Directives.RDB_KEY_SAVE_DELAY;
 import static io.hydrion.config.Directives.RDB_SAVE_INCREMENTAL_FSYNC;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
+import static io.hydrion.config.Directives.TIER_SKIP_DAMAGED;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.MaxmemoryPolicy;
@@ -252,6 +253,9 @@ public final class SnapshotService {
   /** Begins a snapshot for the server's own files; {@link #write} must follow. */
   Snapshot begin(Runnable atMoment) {
     Snapshot snapshot = newSnapshot(null, true, atMoment);
+    if (settings.get(TIER_SKIP_DAMAGED)) {
+      snapshot.skipDamage();
+    }
     running = snapshot;
     return snapshot;
   }

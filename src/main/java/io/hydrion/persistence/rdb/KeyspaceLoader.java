@@ -20,6 +20,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.object.ObjectValue;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -392,6 +393,11 @@ public final class KeyspaceLoader
     // A replica keeps its own keys meanwhile.
     long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
     long unused = store.demote(limit, accessMillis, true);
+    if (firstDatabase > 0
+        && store.hasOutrunDisk()
+        && store.tierFailure() instanceof TierException failure) {
+      throw failure;
+    }
   }
 
   /** Waits after each key or command as key-load-delay says, for tests. */

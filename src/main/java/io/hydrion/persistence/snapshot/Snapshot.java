@@ -23,6 +23,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +59,8 @@ public final class Snapshot {
    * After a failure, records are still marked as taken, since the next snapshot relies on the
    * marks, but no longer encoded.
    */
+  private static final Logger LOG = LogManager.getLogger(Snapshot.class);
+
   private static final int BUFFER = SnapshotQueue.PIECE_MAX;
   private static final int HANDED_FROM = BUFFER - 4 * 1024;
 
@@ -101,6 +105,7 @@ public final class Snapshot {
 
   private final List<ColdPart> coldParts = new ArrayList<>();
   private DiskTier.@Nullable View disk;
+  private boolean skipsDamage;
 
   private long[] keysOf = {};
   private long[] expiringOf = {};
@@ -278,6 +283,11 @@ public final class Snapshot {
     keyDelayMicros = micros;
   }
 
+  /** Makes {@link #write} leave out what the disk tier cannot read, instead of failing. */
+  public void skipDamage() {
+    skipsDamage = true;
+  }
+
   /** Makes {@link #write} fail soon. */
   public void abort() {
     fail(new IOException("the snapshot was aborted"));
@@ -381,19 +391,28 @@ public final class Snapshot {
     }
     Part writer = new Part(cold.shard);
     Pace pace = new Pace();
-    cold.keys.forEach(
-        disk,
-        slots,
-        (partition, record) -> {
-          writer.encode(cold.database, partition, record);
-          taken.incrementAndGet();
-          writer.delay(1);
-          pace.keep();
-          return failure == null;
-        });
-    if (failure == null && slots == null && writer.walked != cold.count) {
-      throw TierException.damaged("it lacks " + (cold.count - writer.walked) + " keys");
-    } else if (failure == null && writer.out.size() > 0) {
+    try {
+      cold.keys.forEach(
+          disk,
+          slots,
+          skipsDamage,
+          (partition, record) -> {
+            writer.encode(cold.database, partition, record);
+            taken.incrementAndGet();
+            writer.delay(1);
+            pace.keep();
+            return failure == null;
+          });
+      long missing = failure == null && slots == null ? cold.count - writer.walked : 0;
+      if (missing != 0 && !skipsDamage) {
+        throw TierException.damaged("it lacks " + missing + " keys");
+      } else if (missing != 0) {
+        LOG.error("The snapshot lacks {} damaged keys of database {}", missing, cold.database);
+      }
+    } catch (TierException e) {
+      fail(new IOException("database " + cold.database + ": " + e.getMessage(), e));
+    }
+    if (failure == null && writer.out.size() > 0) {
       writer.enqueueBuffer();
     }
   }

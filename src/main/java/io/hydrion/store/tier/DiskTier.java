@@ -67,6 +67,7 @@ public final class DiskTier {
   private volatile boolean isBehind;
   private volatile boolean isFull;
   private volatile @Nullable TierException writeFailure;
+  private volatile @Nullable TierException readFailure;
 
   /**
    * @param keys null: values are plaintext
@@ -135,8 +136,18 @@ public final class DiskTier {
     /** Passes the entries of a range to a visitor, in order, while that returns true. */
     public void scan(byte[] from, byte[] below, BiPredicate<byte[], byte[]> visitor) {
       try {
+        int limit = SCAN_BATCH;
         for (byte[] next = from; ; ) {
-          List<Map.Entry<byte[], byte[]>> batch = reader.scan(next, below, SCAN_BATCH);
+          List<Map.Entry<byte[], byte[]>> batch;
+          try {
+            batch = reader.scan(next, below, limit);
+          } catch (IOException e) {
+            if (limit == 1) {
+              throw e;
+            }
+            limit = 1; // the entries before the damage are good
+            continue;
+          }
           for (Map.Entry<byte[], byte[]> entry : batch) {
             byte[] key = entry.getKey();
             if (!isHidden(key) && !visitor.test(key, unseal(key, entry.getValue()))) {
@@ -144,7 +155,7 @@ public final class DiskTier {
             }
             next = key;
           }
-          if (batch.size() < SCAN_BATCH) {
+          if (batch.size() < limit) {
             return;
           }
           next = Arrays.copyOf(next, next.length + 1);
@@ -178,7 +189,14 @@ public final class DiskTier {
 
   private TierException readFailure(IOException e) {
     count(Count.ERRORS);
-    return new TierException("cannot be read: " + OsErrors.text(e), e);
+    TierException failure = new TierException("cannot be read: " + OsErrors.text(e), e);
+    readFailure = failure;
+    return failure;
+  }
+
+  /** The last failure of a read since the start; null if there was none. */
+  public @Nullable TierException readFailure() {
+    return readFailure;
   }
 
   /** The checksum covers the key, so that no value passes for another's. */

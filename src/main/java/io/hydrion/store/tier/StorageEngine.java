@@ -36,7 +36,10 @@ public interface StorageEngine extends Closeable {
     /** Null if there is none. */
     byte @Nullable [] get(byte[] key) throws IOException;
 
-    /** The first entries from a key on and below another, in order; fewer only at the end. */
+    /**
+     * The first entries from a key on and below another, in order; fewer only at the end. If there
+     * is damage among them, it fails.
+     */
     List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] below, int limit) throws IOException;
   }
 

@@ -40,17 +40,22 @@ public final class TierKey {
     return new TierKey(
         begin(id, RECORD, LENGTH)
             .putShort((short) slot)
-            .putInt(Integer.reverse(HashCommon.mix(hash)))
+            .putInt((int) place(slot, hash))
             .putLong(SeededHash.of(a, off, len, HashCommon.murmurHash3(seed + 1)))
             .putLong(SeededHash.of(a, off, len, HashCommon.murmurHash3(seed + 2)))
             .array());
+  }
+
+  /** Where a key comes among those of all slots, each of which has {@link #ORDERS} places. */
+  public static long place(int slot, int hash) {
+    return slot * ORDERS + Integer.toUnsignedLong(Integer.reverse(HashCommon.mix(hash)));
   }
 
   private static ByteBuffer begin(long id, byte kind, int length) {
     return ByteBuffer.allocate(length).putLong(id).put(kind);
   }
 
-  /** What precedes the records of a slot from a place on, which may be {@link #ORDERS}. */
+  /** What precedes the records of a slot from a place on, which may lie in later slots. */
   public static byte[] start(long id, int slot, long order) {
     return begin(id, RECORD, DIGEST)
         .putShort((short) (slot + order / ORDERS))

@@ -136,7 +136,9 @@ class StoreCommandsTest extends StoreServers {
     HydrionClient client = in(server, "s");
     check(client, "XGROUP CREATE stream g 0 MKSTREAM", "OK");
     fill(client, "k", 100);
-    assertThat(IntStream.range(0, 100).mapToObj(i -> run(client, command.formatted(i, KB.repeat(100) + i))))
+    assertThat(
+            IntStream.range(0, 100)
+                .mapToObj(i -> run(client, command.formatted(i, KB.repeat(100) + i))))
         .contains(OOM);
     assertThat(number(server, "s", "used_memory")).isLessThan(2_300_000);
     check(client, "DEL stream", 1L);

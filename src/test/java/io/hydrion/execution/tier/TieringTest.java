@@ -1,8 +1,7 @@
 package io.hydrion.execution.tier;
 
-import io.hydrion.config.ShutdownOption;
-import java.nio.file.StandardCopyOption;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.Comparator.comparingLong;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.config.ShutdownOption;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
@@ -17,9 +17,11 @@ import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -412,7 +414,8 @@ class TieringTest extends StoreServers {
 
   @Test
   void commandForMoreValuesThanFit_displacesNoOtherKeys() {
-    Hydrion server = startWith("", "maxmemory 30mb", "maxmemory-policy allkeys-lru", "tier-memory 4mb");
+    Hydrion server =
+        startWith("", "maxmemory 30mb", "maxmemory-policy allkeys-lru", "tier-memory 4mb");
     HydrionClient client = in(server, "s");
     IntStream.range(0, 1000).forEach(i -> run(server.client(), "SET k" + i + " " + value(i)));
     StringBuilder keys = new StringBuilder();
@@ -433,6 +436,72 @@ class TieringTest extends StoreServers {
     run(client, "XREADGROUP GROUP g reader STREAMS s >");
     clock.advanceMillis(100);
     assertThat(run(client, "XINFO CONSUMERS s g")).asString().contains("idle, 100, inactive, -1");
+  }
+
+  @Test
+  void damagedFile_costsOnlyTheKeysNearTheDamage_ifTheOperatorAsks() throws IOException {
+    Hydrion server = startWith("", "save 3600 1", "tier-memory 4mb");
+    HydrionClient client = fill(server, "");
+    check(client, "DISK.PURGE", "OK");
+    try (Stream<Path> files = Files.list(directory.resolve("a/tier/data"));
+        RandomAccessFile table =
+            new RandomAccessFile(
+                files.max(comparingLong(file -> file.toFile().length())).orElseThrow().toFile(),
+                "rw")) {
+      table.seek(table.length() / 2);
+      table.write(new byte[64]);
+    }
+    assertThat(run(client, "SAVE")).asString().startsWith("-ERR");
+    assertThat(info(server, "s", "tier_status")).asString().contains("cannot be read");
+    check(client, "CONFIG SET tier-skip-damaged yes", "OK");
+    assertThat(server.requestStop(Set.of(ShutdownOption.SAVE))).isTrue();
+    server.close();
+    HydrionClient reader = in(startWith(""), "s");
+    assertThat(IntStream.range(0, KEYS).filter(i -> !value(i).equals(run(reader, "GET key-" + i))))
+        .hasSizeBetween(1, 30)
+        .allMatch(i -> run(reader, "EXISTS key-" + i).equals(0L));
+  }
+
+  @Test
+  void replicaWhoseDiskFails_waitsForIt() {
+    Hydrion primary =
+        start(
+            "primary",
+            "store s maxmemory " + LIMIT + " engine " + engine,
+            "repl-backlog-size 20mb");
+    Hydrion replica = start("a", "storage-engine faulty", "replicaof 127.0.0.1 " + primary.port());
+    awaitSync(primary, replica);
+    fill(primary, "");
+    awaitSync(primary, replica);
+    faults().failsWrites = true;
+    HydrionClient client = in(primary, "s");
+    IntStream.range(0, KEYS).forEach(i -> run(client, "SET new-" + i + " " + value(i)));
+    await()
+        .atMost(PATIENCE)
+        .until(() -> ("" + run(replica.client(), "INFO")).contains("master_link_status:down"));
+    assertThat(number(replica, "s", "used_memory")).isLessThan(2 * LIMIT);
+    faults().failsWrites = false;
+    await().atMost(PATIENCE).until(() -> number(replica, "s", "tier_failing") == 0);
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> {
+              clock.advanceMillis(100); // it pauses before it connects again
+              return ("" + run(replica.client(), "INFO")).contains("master_link_status:up");
+            });
+    awaitSync(primary, replica);
+    check(replica.client(), "DEBUG DIGEST", run(client, "DEBUG DIGEST"));
+  }
+
+  @Test
+  void fileWithoutStores_goesToDiskWhileItIsLoaded() {
+    Hydrion plain = start("a");
+    IntStream.range(0, KEYS).forEach(i -> run(plain.client(), "SET key-" + i + " " + value(i)));
+    check(plain.client(), "SAVE", "OK");
+    plain.close();
+    Hydrion server = start("a", "store default maxmemory " + LIMIT + " engine " + engine);
+    assertThat(number(server, "default", "keys_on_disk")).isGreaterThan(KEYS / 2);
+    checkAll(server.client(), 0);
   }
 
   @Test
