@@ -1,6 +1,7 @@
 package io.hydrion.memory;
 
 import io.hydrion.util.Bytes;
+import java.lang.ref.SoftReference;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -24,7 +25,11 @@ public final class BufferPool {
   /** Idle arrays take at most this much, besides one that is larger by itself. */
   private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 8);
 
-  private record Idle(byte[] array, long sinceNs) {}
+  /**
+   * The reference is soft because a heap with enough free bytes may have them in pieces. Only the
+   * collector knows, and it then takes the idle arrays before it gives up.
+   */
+  private record Idle(SoftReference<byte[]> array, int length, long sinceNs) {}
 
   /** By length; the most recently used is the last. */
   private static final NavigableMap<Integer, Deque<Idle>> IDLE = new TreeMap<>();
@@ -73,12 +78,12 @@ public final class BufferPool {
     if (fitting == null || fitting.getKey() / 2 > rounded(length)) {
       return null;
     }
-    byte[] array = fitting.getValue().removeLast().array;
+    Idle idle = fitting.getValue().removeLast();
     if (fitting.getValue().isEmpty()) {
-      IDLE.remove(array.length);
+      IDLE.remove(idle.length);
     }
-    idleBytes -= array.length;
-    return array;
+    idleBytes -= idle.length;
+    return idle.array.get();
   }
 
   private static int rounded(int length) {
@@ -108,7 +113,7 @@ public final class BufferPool {
 
   private static synchronized void add(byte[] array) {
     IDLE.computeIfAbsent(array.length, length -> new ArrayDeque<>())
-        .addLast(new Idle(array, System.nanoTime()));
+        .addLast(new Idle(new SoftReference<>(array), array.length, System.nanoTime()));
     idleBytes += array.length;
     while (idleBytes - IDLE.lastKey() > IDLE_BYTES_MAX) {
       byte[] unused = poll(IDLE.firstKey());
@@ -120,7 +125,7 @@ public final class BufferPool {
     long now = System.nanoTime();
     for (Deque<Idle> arrays : IDLE.values()) {
       while (!arrays.isEmpty() && now - arrays.getFirst().sinceNs > IDLE_NS_MAX) {
-        idleBytes -= arrays.removeFirst().array.length;
+        idleBytes -= arrays.removeFirst().length;
       }
     }
     IDLE.values().removeIf(Deque::isEmpty);
