@@ -41,6 +41,7 @@ import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
 import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
@@ -52,6 +53,9 @@ class FullCacheTest {
   private static final int MB = 1 << 20;
   private static final int MAXMEMORY = 160 * MB;
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final String LOGGED =
+      "--appendonly yes --appendfsync no --auto-aof-rewrite-percentage 0"
+          + " --enable-debug-command yes --busy-reply-threshold 0 --repl-diskless-sync-delay 0";
 
   @TempDir Path directory;
   private Process process;
@@ -93,6 +97,45 @@ class FullCacheTest {
         .atMost(TIMEOUT)
         .untilAsserted(() -> assertThat(out).content().contains("Ready to accept"));
     client = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis());
+  }
+
+  private void restart(String options) throws IOException, InterruptedException {
+    client.close();
+    process.destroyForcibly().waitFor();
+    start(true, options);
+  }
+
+  /** Replaces the client, whose connection the server may have closed. */
+  private Jedis reconnect() {
+    client.close();
+    client = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis());
+    return client;
+  }
+
+  private Hydrion startReplica() throws IOException {
+    Hydrion replica =
+        Hydrion.start(
+            Config.builder()
+                .port(0)
+                .set("enable-debug-command", "yes")
+                .set("replicaof", "127.0.0.1", "" + port)
+                .build());
+    await().atMost(TIMEOUT).until(() -> client.info().contains("state=online"));
+    return replica;
+  }
+
+  private String digest() {
+    return Bytes.string((byte[]) client.sendCommand(() -> Bytes.of("DEBUG"), "DIGEST"));
+  }
+
+  /** Returns the digest of the keys. */
+  private String awaitSameKeys(Hydrion replica) {
+    await()
+        .atMost(TIMEOUT)
+        .ignoreExceptions() // it may be loading
+        .untilAsserted(
+            () -> assertThat(replica.client().call("DEBUG", "DIGEST")).isEqualTo(digest()));
+    return digest();
   }
 
   private static List<String> words(String text) {
@@ -316,9 +359,7 @@ class FullCacheTest {
         .hasMessageStartingWith("OOM");
     long saved = client.dbSize();
     client.save();
-    client.close();
-    process.destroyForcibly().waitFor();
-    start(true, "");
+    restart("");
     assertThat(client.dbSize()).isEqualTo(saved);
     assertThat(client.getrange(key(0), (megabytes - 1L) * MB, -1)).isEqualTo(piece);
   }
@@ -352,28 +393,14 @@ class FullCacheTest {
         "--maxmemory 100% --maxmemory-policy allkeys-random --busy-reply-threshold 0"
             + " --enable-debug-command yes");
     write(220 * MB, 10_000);
-    Config config =
-        Config.builder()
-            .port(0)
-            .set("enable-debug-command", "yes")
-            .set("replicaof", "127.0.0.1", "" + port)
-            .build();
-    try (Hydrion replica = Hydrion.start(config)) {
-      await().atMost(TIMEOUT).until(() -> client.info().contains("state=online"));
+    try (Hydrion replica = startReplica()) {
       for (int round = 0; round < 3; round++) {
         client.eval(
             "local v = ('x'):rep(10000) for i = 1, 600 do redis.call('append', 's' .. i % 200, v)"
                 + " end");
       }
       client.configSet("maxmemory-policy", "noeviction");
-      await()
-          .atMost(TIMEOUT)
-          .untilAsserted(
-              () ->
-                  assertThat(replica.client().call("DEBUG", "DIGEST"))
-                      .isEqualTo(
-                          Bytes.string(
-                              (byte[]) client.sendCommand(() -> Bytes.of("DEBUG"), "DIGEST"))));
+      String unused = awaitSameKeys(replica);
     }
   }
 
@@ -792,6 +819,110 @@ class FullCacheTest {
         socket.close();
       }
     }
+  }
+
+  /** Each of these ended the process, since nothing bounded the record of a command's changes. */
+  @ParameterizedTest
+  @CsvSource({
+    "largeValues, aof",
+    "smallValues, wal",
+    "changingTargets, aof",
+    "deliveries, wal",
+    "poppedMembers, aof",
+    "expiredFields, wal"
+  })
+  void changesThatOutgrowTheHeap_stillReachTheLogAndTheReplica(String changes, String format)
+      throws Exception {
+    String options = LOGGED + " --log-format " + format;
+    start(true, options);
+    String digest;
+    try (Hydrion replica = startReplica()) {
+      changeTooMuch(changes);
+      await().atMost(TIMEOUT).ignoreExceptions().until(() -> reconnect().set("a", "b") != null);
+      digest = awaitSameKeys(replica);
+    }
+    restart(options);
+    assertThat(digest()).isEqualTo(digest);
+  }
+
+  private void changeTooMuch(String changes) {
+    switch (changes) {
+      case "largeValues" -> assertRefused("v = ('x'):rep(1e6)", "redis.call('set', i % 90, v)");
+      case "smallValues" -> assertRefused("v = ('x'):rep(1e3)", "redis.call('set', 'k', v)");
+      case "changingTargets" ->
+          assertRefused(
+              "v = ('x'):rep(1e4) redis.call('set', 'k', v)",
+              "redis.set_repl(1 + i % 2) redis.call('set', 'k', v)");
+      case "deliveries" -> {
+        client.eval("for i = 1, 3000 do redis.call('xadd', 's', '*', 'a', 1) end");
+        client.xgroupCreate("s", "g", new StreamEntryID(), false);
+        Map<String, StreamEntryID> all = Map.of("s", StreamEntryID.XREADGROUP_UNDELIVERED_ENTRY);
+        var read = client.xreadGroup("g", "c".repeat(200_000), new XReadGroupParams(), all);
+        assertThat(read.getFirst().getValue()).hasSizeBetween(1, 2999);
+      }
+      case "poppedMembers" -> {
+        for (int i = 0; i < 10_000; i++) {
+          client.sadd("s", i + "x".repeat(10_000));
+        }
+        assertThatThrownBy(() -> client.spop("s", 9900)).isInstanceOf(JedisException.class);
+      }
+      default -> {
+        String fields = "local f = {} for i = 1, 3000 do f[i] = i end ";
+        client.eval(
+            fields
+                + "for i = 1, 3000, 100 do local p = {} for j = i, i + 99 do p[#p + 1] = j"
+                + " p[#p + 1] = j end redis.call('hset', KEYS[1], unpack(p)) end"
+                + " redis.call('hpexpire', KEYS[1], 500, 'fields', 3000, unpack(f))",
+            1,
+            "k".repeat(300_000));
+        await().atMost(TIMEOUT).ignoreExceptions().until(() -> reconnect().dbSize() == 0);
+      }
+    }
+  }
+
+  private void assertRefused(String setUp, String step) {
+    assertThatThrownBy(() -> client.eval("local " + setUp + " for i = 1, 1e9 do " + step + " end"))
+        .hasMessageStartingWith("OOM");
+  }
+
+  /** What they had removed until then was missing from the log. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "'spop', 's', 50",
+        "'spop', 's', 99",
+        "'hgetdel', 'h', 'fields', 100, unpack(f)",
+        "'hgetex', 'h', 'pxat', 1, 'fields', 100, unpack(f)"
+      })
+  void writeWhoseReplyDoesNotFit_isLoggedAsItRan(String command) throws Exception {
+    String options = LOGGED + " --maxmemory 1gb";
+    start(true, options);
+    boolean isSet = command.startsWith("'spop'");
+    for (int i = 1; i <= 100; i++) {
+      String element = i + "x".repeat(900_000);
+      long unused = isSet ? client.sadd("s", element) : client.hset("h", "" + i, element);
+    }
+    write(70 * MB, 100_000);
+    String script = "local f = {} for i = 1, 100 do f[i] = i end redis.call(" + command + ")";
+    assertThatThrownBy(() -> client.eval(script)).isInstanceOf(JedisException.class);
+    await().atMost(TIMEOUT).ignoreExceptions().until(() -> reconnect().set("a", "b") != null);
+    String digest = digest();
+    restart(options);
+    assertThat(digest()).isEqualTo(digest);
+  }
+
+  /** The log's reader doubled its buffer for the value, and kept it. */
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void logWithALargeValue_loadsIntoTheHeapThatWroteIt(String format) throws Exception {
+    String options = LOGGED + " --log-format " + format;
+    start(true, options);
+    client.set(key(-1), value(1, 34 * MB));
+    client.del(key(-1));
+    assertThat(write(200 * MB, 10_000)).isPositive();
+    long written = client.dbSize();
+    restart(options);
+    assertThat(client.dbSize()).isEqualTo(written);
   }
 
   @Test

@@ -68,7 +68,6 @@ import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
-import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
 import io.hydrion.replication.Replication;
@@ -411,8 +410,7 @@ public final class Engine implements AutoCloseable {
     budget.register(
         Part.REPLICAS,
         () -> Math.max(0, replication.history().memory() - settings.get(REPL_BACKLOG_SIZE)));
-    budget.register(
-        Part.LOG, () -> context.journal().log() instanceof AppendLog log ? log.memory() : 0);
+    budget.register(Part.LOG, context.journal()::memory);
     budget.open();
     reclaimer.start();
     memoryThread.every(Worker.FORGET_MILLIS, executor::forgetValues);

@@ -4,12 +4,15 @@ import io.hydrion.audit.LogTags;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
+import io.hydrion.store.arena.StoreFullException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * MIGRATE's exchange with another server. The client waits meanwhile. Thread-safe.
  */
 public final class BackgroundWork {
+  private static final Logger LOG = LogManager.getLogger(BackgroundWork.class);
+
   /*
    * Each piece of work has a virtual thread. It does the work and then finishes the client's
    * command with its own worker, under the locks of the command's keys, which others may have
@@ -61,10 +66,19 @@ public final class BackgroundWork {
   /** Starts the work that a command needs; its locks are held. */
   void begin(Request request, Request.Work work) {
     Session session = request.session();
+    QueuedCommand command;
+    try {
+      command = request.queue();
+    } catch (StoreFullException e) { // other threads have taken the room that was made for it
+      LOG.warn("Closing client {}: no room for its waiting command", session.address());
+      work.last().run();
+      session.closeAfterReply(); // not an error: a part of the work may have begun
+      return;
+    }
     Job job =
         new Job(
             session,
-            request.queue(),
+            command,
             request.shardSet(),
             request.redacted(),
             context.clock().nanos(),

@@ -254,7 +254,12 @@ public final class CommandExecutor {
     if (request.hasFlag(CommandFlags.LONG) && request.mayOffload()) {
       String refusal = refusal(worker, request);
       if (refusal == null) {
-        worker.setLongTurn(longCommands.begin(request));
+        LongCommands.Turn turn = longCommands.begin(request);
+        if (turn == null) {
+          worker.lackingBytes = request.byteCount();
+          return Outcome.NO_MEMORY;
+        }
+        worker.setLongTurn(turn);
       } else {
         refuse(request, refusal, worker.out());
       }
@@ -665,7 +670,11 @@ public final class CommandExecutor {
         if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
           request.requireHeadroom();
         }
-        handler.handle(request, out);
+        if (request.command().has(CommandFlags.WRITE)) {
+          write(request, handler, out, effects);
+        } else {
+          handler.handle(request, out);
+        }
         assert out.drained() != drained
             || Replies.areWhole(
                 out.bytes(), length, out.length(), mayReplyOften(request.command()));
@@ -716,6 +725,24 @@ public final class CommandExecutor {
       request.db().closeDrafts();
     }
     return Handling.RAN;
+  }
+
+  /** Runs a write to its end, even without room for its reply: half of one could not be logged. */
+  private static void write(
+      Request request, CommandHandler handler, RespWriter out, Effects effects) {
+    if (effects.isKept()) {
+      effects.prepare(request);
+    }
+    boolean hasOverflowed;
+    out.deferOverflow();
+    try {
+      handler.handle(request, out);
+    } finally {
+      hasOverflowed = out.endDeferral();
+    }
+    if (hasOverflowed) {
+      throw new ReplyTooLargeException();
+    }
   }
 
   private void refuse(Request request, String refusal, RespWriter out) {

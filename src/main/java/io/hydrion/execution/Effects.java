@@ -1,18 +1,24 @@
 package io.hydrion.execution;
 
 import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Stores;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The effects of one thread's commands on keys, as deterministic commands that can be replayed at
@@ -24,6 +30,10 @@ import java.util.List;
  * record, in order, which is appended while the keys' locks are still held.
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
+ *
+ * <p>A record is bounded by the heap. Room for a command's effects is {@linkplain #prepare
+ * reserved} before it runs. If a record still outgrows the heap, it is dropped whole, and the
+ * journal gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
  */
 public final class Effects {
   private static final int KEPT_MAX = 64 * 1024;
@@ -34,7 +44,21 @@ public final class Effects {
   /** Room for the small arguments after a large one, and for the journal's tail. */
   private static final int OPTIONS_BYTES = 256;
 
+  /** Smaller arrays come from the heap's reserve: each thread has one record at most. */
+  private static final int UNCHECKED_MAX = SlabAllocator.SMALL_MAX;
+
+  /** A record may take a third of the heap, as the requests of clients may, and its framing. */
+  private static final long RECORD_MAX =
+      Math.min(Heap.capacity() / 3 + UNCHECKED_MAX, Integer.MAX_VALUE - 128);
+
+  /** No key is evicted for the record of a script beyond this, or it could empty the cache. */
+  private static final long EVICTING_MAX = Heap.capacity() / 16;
+
+  private static final String NO_ROOM =
+      "OOM there is no room for more changes in one script or transaction";
+
   private final Journal journal;
+  private final SlabAllocator slabs;
   private final Settings settings;
   private final Stores stores;
   private final boolean isRenaming;
@@ -51,8 +75,9 @@ public final class Effects {
   /** The earlier effects of this record, if their targets have changed in between. */
   private final List<Part> parts = new ArrayList<>();
 
+  /** A range of {@link #bytes}. */
   private record Part(
-      byte[] bytes, int commands, int firstDatabase, int lastDatabase, int targets) {}
+      int from, int to, int commands, int firstDatabase, int lastDatabase, int targets) {}
 
   private byte[] bytes = new byte[1024];
 
@@ -60,6 +85,11 @@ public final class Effects {
   private byte[] kept = bytes;
 
   private int length = Journal.HEAD;
+  private int partStart = Journal.HEAD;
+
+  /** Whether the record has outgrown the heap. Further effects are then written over each other. */
+  private boolean isLost;
+
   private int commands;
   private int firstDatabase;
   private int database;
@@ -87,6 +117,7 @@ public final class Effects {
    */
   Effects(ServerContext context, boolean never) {
     journal = context.journal();
+    slabs = context.keyspace().slabs();
     settings = context.settings();
     stores = context.keyspace().stores();
     isRenaming = context.commands().isRenaming();
@@ -117,12 +148,43 @@ public final class Effects {
   }
 
   private void endPart() {
-    if (commands > 0) {
-      byte[] copy = Arrays.copyOfRange(bytes, Journal.HEAD, length);
-      parts.add(new Part(copy, commands, firstDatabase, database, partTargets));
+    if (commands > 0 && !isLost) {
+      parts.add(new Part(partStart, length, commands, firstDatabase, database, partTargets));
       commands = 0;
-      length = Journal.HEAD;
+      partStart = length;
     }
+  }
+
+  /**
+   * Reserves room for the effects of a write that is about to run. A client's deletion goes on
+   * without, since it may be what frees the memory.
+   *
+   * @throws StoreFullException if evicting keys may help
+   * @throws CommandError if it may not
+   */
+  void prepare(Request request) {
+    long most = request.byteCount() + (long) NUMBER_MAX * request.argc() + OPTIONS_BYTES;
+    if (length + most <= UNCHECKED_MAX || request.isReplaying()) {
+      return;
+    }
+    long needed = request.respLength();
+    if (tryReserve(needed)) {
+      return;
+    }
+    boolean mayEvict = request.command().has(CommandFlags.DENYOOM);
+    if (request.worker().isNested()
+        && (!mayEvict
+            || length + needed > RECORD_MAX
+            || (request.isCalledByScript() && length > EVICTING_MAX))) {
+      throw new CommandError(NO_ROOM);
+    } else if (mayEvict) {
+      throw StoreFullException.beforeChanges(capacityFor(needed + OPTIONS_BYTES));
+    }
+  }
+
+  /** Makes room for further effects of about this many bytes; false when there is none. */
+  public boolean tryReserve(long more) {
+    return !isKept || isLost || hasRoom(more + OPTIONS_BYTES) || grow(more + OPTIONS_BYTES);
   }
 
   /** Drops these and all later effects: the server is closing amid a command. */
@@ -242,8 +304,8 @@ public final class Effects {
     select(inDatabase);
     commands++;
     missing = argc;
+    boolean unused = reserve(NUMBER_MAX); // there is always room for so little
     commandStart = length;
-    reserve(NUMBER_MAX);
     putCount('*', argc);
   }
 
@@ -274,9 +336,8 @@ public final class Effects {
   /** Adds an ASCII word as an argument. */
   @SuppressWarnings("deprecation") // gets the ASCII bytes without an encoder
   public Effects word(String text) {
-    if (isKept) {
-      int n = text.length();
-      beginArgument(n);
+    int n = text.length();
+    if (isKept && beginArgument(n)) {
       text.getBytes(0, n, bytes, length);
       length += n;
       putLineEnd();
@@ -286,8 +347,7 @@ public final class Effects {
 
   /** Adds a number as an argument. */
   public Effects number(long value) {
-    if (isKept) {
-      beginArgument(Bytes.decimalLength(value));
+    if (isKept && beginArgument(Bytes.decimalLength(value))) {
       length = Bytes.putDecimal(bytes, length, value);
       putLineEnd();
     }
@@ -320,8 +380,7 @@ public final class Effects {
   }
 
   public Effects bytes(byte[] a, int off, int len) {
-    if (isKept) {
-      beginArgument(len);
+    if (isKept && beginArgument(len)) {
       System.arraycopy(a, off, bytes, length, len);
       length += len;
       putLineEnd();
@@ -329,29 +388,77 @@ public final class Effects {
     return this;
   }
 
-  private void beginArgument(int len) {
+  private boolean beginArgument(int len) {
     missing--;
-    reserve(NUMBER_MAX + len);
+    if (!reserve((long) NUMBER_MAX + len)) {
+      return false;
+    }
     putCount('$', len);
+    return true;
   }
 
-  /** Makes room for this many bytes, and for what the journal appends to them. */
-  private void reserve(int more) {
-    if (bytes.length - length < more + Journal.TAIL) {
-      long wanted = Math.max((long) length + more + OPTIONS_BYTES, bytes.length * 3L / 2);
-      grow((int) Math.min(wanted, Integer.MAX_VALUE - 128));
+  /** Makes room for this many bytes, or loses the record; false when they cannot be written. */
+  private boolean reserve(long more) {
+    if (hasRoom(more) || (!isLost && grow(more))) {
+      return true;
     }
+    lose();
+    return hasRoom(more);
   }
 
-  private void grow(int capacity) {
-    byte[] old = bytes;
-    bytes = capacity <= KEPT_MAX ? new byte[capacity] : BufferPool.take(capacity);
-    System.arraycopy(old, 0, bytes, 0, length);
-    if (old != kept) {
-      BufferPool.release(old);
-    } else if (capacity <= KEPT_MAX) {
-      kept = bytes;
+  private void lose() {
+    isLost = true;
+    clear();
+  }
+
+  /** Whether this many bytes fit, and what the journal appends to them. */
+  private boolean hasRoom(long more) {
+    return bytes.length - length >= more + Journal.TAIL;
+  }
+
+  private long capacityFor(long more) {
+    long wanted = length + more + Journal.TAIL + OPTIONS_BYTES;
+    return Math.max(wanted, Math.min(bytes.length * 3L / 2, RECORD_MAX));
+  }
+
+  private boolean grow(long more) {
+    long capacity = capacityFor(more);
+    byte[] larger = capacity > RECORD_MAX ? null : allocate((int) capacity);
+    if (larger == null) {
+      return false;
     }
+    System.arraycopy(bytes, 0, larger, 0, length);
+    BufferPool.release(takePooled());
+    if (capacity <= KEPT_MAX) {
+      kept = larger;
+    } else {
+      journal.countPending(larger.length);
+    }
+    bytes = larger;
+    return true;
+  }
+
+  private byte @Nullable [] allocate(int capacity) {
+    if (capacity <= UNCHECKED_MAX) {
+      return capacity <= KEPT_MAX ? new byte[capacity] : BufferPool.take(capacity);
+    }
+    byte[] array = BufferPool.tryTake(capacity);
+    if (array == null) {
+      slabs.releaseEmpty(); // keys may have been evicted for it
+      return BufferPool.tryTake(capacity);
+    }
+    return array;
+  }
+
+  /** Returns to the worker's own array; gives the pool's one to the caller, or an empty one. */
+  private byte[] takePooled() {
+    byte[] pooled = bytes;
+    if (pooled == kept) {
+      return Bytes.EMPTY;
+    }
+    journal.countPending(-pooled.length);
+    bytes = kept;
+    return pooled;
   }
 
   private void putCount(char prefix, int n) {
@@ -399,48 +506,49 @@ public final class Effects {
     if (collects) {
       return;
     }
-    if (!parts.isEmpty()) {
-      endPart();
-      appendParts(Journal.READERS);
-      appendParts(Journal.LOG);
-      forget();
-    } else if (commands > 0) {
+    if (parts.isEmpty()) {
       append(commands > 1, partTargets);
-      forget();
     } else {
-      isAwaited = false;
+      endPart();
+      List<Part> all = List.copyOf(parts);
+      byte[] from = bytes == kept ? Arrays.copyOf(kept, length) : takePooled();
+      appendParts(from, all, Journal.READERS);
+      if (!isLost) {
+        appendParts(from, all, Journal.LOG);
+      }
+      BufferPool.release(from);
     }
+    forget();
   }
 
   /** Appends the effects as separate records. */
   void appendEach() {
     if (!parts.isEmpty()) {
       append();
-    } else if (commands > 0) {
+    } else if (commands > 0 || isLost) {
       append(false, partTargets);
       forget();
     }
   }
 
   /** Appends the parts that are meant for a target as one record. */
-  private void appendParts(int target) {
+  private void appendParts(byte[] from, List<Part> all, int target) {
     commands = 0;
-    length = Journal.HEAD;
-    for (Part part : parts) {
+    clear();
+    for (Part part : all) {
       if ((part.targets & target) != 0) {
-        add(part);
+        add(from, part);
       }
     }
-    if (commands > 0) {
-      append(commands > 1, target);
-    }
+    append(commands > 1, target);
   }
 
-  private void add(Part part) {
+  private void add(byte[] from, Part part) {
     select(part.firstDatabase);
-    reserve(part.bytes.length);
-    System.arraycopy(part.bytes, 0, bytes, length, part.bytes.length);
-    length += part.bytes.length;
+    if (reserve(part.to - part.from)) {
+      System.arraycopy(from, part.from, bytes, length, part.to - part.from);
+      length += part.to - part.from;
+    }
     commands += part.commands;
     database = part.lastDatabase;
   }
@@ -459,31 +567,45 @@ public final class Effects {
     other.endPart();
     for (Part part : other.parts) {
       beginPart(part.targets);
-      add(part);
+      add(other.bytes, part);
+    }
+    if (other.isLost) {
+      lose();
     }
     other.forget();
   }
 
   private void append(boolean isGroup, int to) {
     assert missing == 0 : missing + " arguments missing";
-    int from = Journal.HEAD;
-    long end = journal.append(bytes, from, length - from, isGroup, firstDatabase, database, to);
-    if (isAwaited && (to & Journal.LOG) != 0) {
-      position = end;
+    if (isLost) {
+      long end = journal.appendGap();
+      position = isAwaited ? end : position;
+    } else if (commands > 0) {
+      byte[] a = bytes;
+      boolean isPooled = takePooled().length > 0;
+      int len = length - Journal.HEAD;
+      long end = journal.append(a, len, isPooled, isGroup, firstDatabase, database, to);
+      if (isAwaited && (to & Journal.LOG) != 0) {
+        position = end;
+      }
     }
   }
 
   /** Drops what has not been appended. */
   void forget() {
-    parts.clear();
     commands = 0;
     missing = 0;
-    length = Journal.HEAD;
     isAwaited = false;
-    if (bytes != kept) {
-      BufferPool.release(bytes);
-      bytes = kept;
-    }
+    isLost = false;
+    clear();
+  }
+
+  private void clear() {
+    parts.clear();
+    length = Journal.HEAD;
+    partStart = Journal.HEAD;
+    commandStart = Journal.HEAD;
+    BufferPool.release(takePooled());
   }
 
   /**

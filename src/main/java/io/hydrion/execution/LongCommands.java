@@ -4,6 +4,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
@@ -12,6 +13,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs commands that may take long, above all scripts with loops, on threads of their own. Their
@@ -85,10 +87,11 @@ public final class LongCommands {
       boolean fits =
           commands.size() < COMMANDS_MAX
               && request.hasFlag(CommandFlags.UNDECLARED_KEYS) == reaches;
-      if (fits) {
-        commands.add(request.queue());
+      try {
+        return fits && commands.add(request.queue());
+      } catch (StoreFullException e) {
+        return false;
       }
-      return fits;
     }
 
     public void start() {
@@ -96,10 +99,16 @@ public final class LongCommands {
     }
   }
 
-  /** Makes a client wait for a command that has passed the checks; no lock is held. */
-  Turn begin(Request request) {
+  /**
+   * Makes a client wait for a command that has passed the checks; no lock is held.
+   *
+   * @return null when the heap has no room for a copy of the command
+   */
+  @Nullable Turn begin(Request request) {
     Turn turn = new Turn(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
-    turn.add(request);
+    if (!turn.add(request)) {
+      return null;
+    }
     request.session().setHalt(Session.Halt.BLOCKED);
     return turn;
   }

@@ -791,7 +791,11 @@ public final class Request implements Arguments {
     return hasFlag(CommandFlags.WRITE);
   }
 
-  /** A copy that outlives the read, for MULTI to queue. */
+  /**
+   * A copy that outlives the read, for MULTI to queue.
+   *
+   * @throws StoreFullException when the heap has no room for it
+   */
   QueuedCommand queue() {
     return queue(i -> null);
   }
@@ -814,7 +818,10 @@ public final class Request implements Arguments {
       size += copyLengths[i];
     }
     // An array from the pool may be twice as long, which would not be counted.
-    byte[] copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.take(size);
+    byte[] copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.tryTake(size);
+    if (copy == null) {
+      throw StoreFullException.beforeChanges(size);
+    }
     for (int i = 0; i < argc; i++) {
       byte[] other = others[i];
       System.arraycopy(

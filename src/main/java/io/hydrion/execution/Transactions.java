@@ -14,6 +14,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.session.Watches;
 import io.hydrion.store.Stores;
+import io.hydrion.store.arena.StoreFullException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -67,11 +68,9 @@ public final class Transactions {
     if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
     }
-    if (transaction.memory() + request.byteCount() > LARGE
-        && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
-      return false;
+    if (!tryQueue(transaction, request) && !tryQueue(transaction, request)) {
+      return false; // the first failure may be another thread's taking the room that was made
     }
-    transaction.add(request.queue());
     if (request.byteCount()
         > LARGE) { // its query buffer is about to be released, and must not count too
       session.buffers().queryCapacity =
@@ -83,6 +82,19 @@ public final class Transactions {
       session.closeAfterReply();
     }
     return true;
+  }
+
+  private boolean tryQueue(Transaction transaction, Request request) {
+    if (transaction.memory() + request.byteCount() > LARGE
+        && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
+      return false;
+    }
+    try {
+      transaction.add(request.queue());
+      return true;
+    } catch (StoreFullException e) {
+      return false;
+    }
   }
 
   private void select(Transaction transaction, Request request) {
@@ -166,6 +178,9 @@ public final class Transactions {
         out.nilArray();
       } else {
         watches.unwatchAll(session);
+        if (request.isWrite() && transaction.memory() > LARGE) { // at once, not by doubling
+          boolean unused = request.worker().effects().tryReserve(transaction.memory());
+        }
         run(request.worker(), session, transaction, out);
       }
     } finally {

@@ -25,10 +25,7 @@ public final class BufferPool {
   /** Idle arrays take at most this much, besides one that is larger by itself. */
   private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 8);
 
-  /**
-   * The reference is soft because a heap with enough free bytes may have them in pieces. Only the
-   * collector knows, and it then takes the idle arrays before it gives up.
-   */
+  /** The reference is soft, so that the collector takes idle arrays before it gives up. */
   private record Idle(SoftReference<byte[]> array, int length, long sinceNs) {}
 
   /** By length; the most recently used is the last. */
@@ -60,8 +57,12 @@ public final class BufferPool {
     return length < POOLED_MIN ? new byte[length] : Heap.tryBytes(length, true);
   }
 
-  /** As {@link #tryTake}, for callers that cannot do without. */
+  /**
+   * As {@link #tryTake}, for callers that cannot do without. The heap's reserve covers that only up
+   * to {@link SlabAllocator#SMALL_MAX}.
+   */
   public static byte[] take(int length) {
+    assert length <= SlabAllocator.SMALL_MAX : length;
     byte[] array = tryTake(length);
     return array != null ? array : new byte[length];
   }

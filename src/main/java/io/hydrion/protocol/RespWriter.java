@@ -35,6 +35,8 @@ public final class RespWriter {
   private int length;
   private boolean resp3;
   private boolean muted;
+  private boolean defersOverflow;
+  private boolean hasOverflowed;
   private long errors;
   private long errorsTaken;
   private long drained;
@@ -146,34 +148,56 @@ public final class RespWriter {
     boolean unused = ensure(bytes);
   }
 
-  private boolean ensure(long more) {
-    if (muted) {
+  /** From now on, a reply that finds no room is cut short instead of throwing. */
+  public void deferOverflow() {
+    defersOverflow = true;
+  }
+
+  /** Takes {@link #deferOverflow} back, for a write that replies before it changes anything. */
+  public void failOnOverflow() {
+    defersOverflow = false;
+  }
+
+  /**
+   * Ends {@link #deferOverflow}.
+   *
+   * @return whether the reply has been cut short
+   */
+  public boolean endDeferral() {
+    defersOverflow = false;
+    if (!hasOverflowed) {
       return false;
     }
-    if (length + more > buffer.length) {
-      grow(more);
-    }
+    hasOverflowed = false;
+    muted = false;
     return true;
   }
 
-  private void grow(long more) {
+  private boolean ensure(long more) {
+    return !muted && (length + more <= buffer.length || grow(more));
+  }
+
+  private boolean grow(long more) {
     if (length + more > DRAIN_AT) {
       drain();
     }
     long needed = length + more;
-    if (needed > buffer.length) {
-      long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
-      if (needed > most) {
-        throw new ReplyTooLargeException();
-      }
-      long doubled = Math.min(buffer.length * 2L, most);
-      byte[] grown = Heap.tryBytes((int) Math.max(doubled, needed));
-      if (grown == null) {
-        throw new ReplyTooLargeException();
-      }
+    if (needed <= buffer.length) {
+      return true;
+    }
+    long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
+    long doubled = Math.min(buffer.length * 2L, most);
+    byte[] grown = needed > most ? null : Heap.tryBytes((int) Math.max(doubled, needed));
+    if (grown != null) {
       System.arraycopy(buffer, 0, grown, 0, length);
       buffer = grown;
+    } else if (defersOverflow) {
+      hasOverflowed = true;
+      muted = true;
+    } else {
+      throw new ReplyTooLargeException();
     }
+    return grown != null;
   }
 
   public void ok() {
@@ -300,9 +324,12 @@ public final class RespWriter {
 
   private void largeBulk(ReplySink to, byte[] bytes, int off, int len) {
     if (len <= DRAIN_AT) {
-      ensure(len + 32L);
-    } // if it has to be buffered, then in one piece
+      reserve(len + 32L); // if it has to be buffered, then in one piece
+    }
     header('$', len);
+    if (muted) {
+      return; // it has overflowed
+    }
     if (to.takeWith(buffer, length, bytes, off, len)) {
       drained += (long) length + len;
       length = 0;

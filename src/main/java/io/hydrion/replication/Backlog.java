@@ -140,13 +140,18 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Starts at the given offset, unless the bytes before it are already here. */
   @Override
-  public synchronized void begin(long offset) {
-    if (end != offset) {
+  public void begin(long offset) {
+    synchronized (this) {
+      if (end == offset) {
+        return;
+      }
+      dropReader(Long.MAX_VALUE);
       blocks.clear();
       last = null;
       first = offset;
       end = offset;
     }
+    onBytes.run(); // readers learn that their positions are lost
   }
 
   /** Sets how far behind a position may be when spilling to disk; 0 disables spilling. */

@@ -193,7 +193,7 @@ class ZeroingTest {
 
   @Test
   void pooledBuffer_isZeroed() {
-    byte[] buffer = BufferPool.take(3 << 20);
+    byte[] buffer = BufferPool.take(1 << 20);
     Arrays.fill(buffer, (byte) 1);
     BufferPool.release(buffer);
     assertThat(Arrays.mismatch(buffer, new byte[buffer.length])).isEqualTo(-1);

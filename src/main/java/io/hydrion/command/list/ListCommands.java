@@ -197,6 +197,7 @@ public final class ListCommands {
   /** Pops an element from a non-empty list, and replies with it. */
   static void popOne(Request request, RespWriter out, Entry entry, ListValue list, boolean front) {
     list.end(front);
+    out.failOnOverflow();
     out.bulk(list.bytes(), list.offset(), list.length());
     list.pop(front);
     request.db().changedElements(entry, list, front ? "lpop" : "rpop");
@@ -211,6 +212,7 @@ public final class ListCommands {
       return;
     }
     list.end(front);
+    out.failOnOverflow();
     reply(out, list, n, front);
     list.trim(n, front);
     request.db().changedElements(entry, list, front ? "lpop" : "rpop", n);

@@ -235,6 +235,7 @@ public final class SetCommands {
     if (count == 0 || size == 0) {
       out.set(0);
     } else if (count >= size) {
+      out.failOnOverflow();
       replyAll(set, out);
       request.db().removedElements(entry, set, "spop");
       request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));

@@ -382,7 +382,7 @@ public final class StreamReadCommands {
   private long claim(
       int i, StreamValue stream, ConsumerGroup from, int consumer, LongArrayList claims) {
     int end = 0;
-    for (; end < claims.size(); end += CLAIM) {
+    for (; end < claims.size() && (end == 0 || hasRoomToLog()); end += CLAIM) {
       long ms = claims.getLong(end);
       long seq = claims.getLong(end + 1);
       boolean isThere = stream.cursor().find(ms, seq) && from.findPending(ms, seq);
@@ -406,6 +406,11 @@ public final class StreamReadCommands {
     claimed[i] = claims;
     from.setActive(consumer, request.now());
     return end / CLAIM;
+  }
+
+  /** Whether another delivery fits into the record, and the group's new position after it. */
+  private boolean hasRoomToLog() {
+    return request.worker().effects().tryReserve(2L * request.byteCount() + 256);
   }
 
   /** Makes a blocked client retry when an entry will have been pending for long enough. */
@@ -522,7 +527,7 @@ public final class StreamReadCommands {
         StreamEffects.claim(request, keyAt(i), group, from, 0);
       }
       n++;
-    } while (n < most && cursor.next());
+    } while (n < most && hasRoomToLog() && cursor.next());
     if (n == 0) {
       return 0;
     }

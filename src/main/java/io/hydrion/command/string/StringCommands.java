@@ -249,6 +249,7 @@ public final class StringCommands {
 
   private static void getdel(Request request, RespWriter out) {
     Entry entry = request.key(1);
+    out.failOnOverflow();
     replyValue(request, out, entry);
     if (entry.exists()) {
       request.db().delete(entry, "del");

@@ -225,6 +225,7 @@ public final class SortedSetPops {
     long size = set.size();
     set.seek(isMax ? size - 1 : 0);
     long left = count;
+    out.failOnOverflow();
     do {
       if (inPairs) {
         out.array(2);

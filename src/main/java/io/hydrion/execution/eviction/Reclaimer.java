@@ -254,11 +254,11 @@ public final class Reclaimer implements DirectReclaim {
     }
   }
 
-  /** Makes room for a large value, and for its copies in log and backlog, which must not fail. */
+  /** Makes room for a large value, and for its copies in the record and the backlog. */
   public boolean makeRoomToStore(Worker worker, long bytes) {
     Journal journal = context.journal();
-    int readers = (journal.log() != null ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
-    return makeRoom(worker, bytes + bytes / 16, readers == 0 ? 0 : (1 + readers) * bytes);
+    int copies = (journal.isRead() ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
+    return makeRoom(worker, bytes + bytes / 16, copies * bytes);
   }
 
   @Override

@@ -222,7 +222,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
           || (wanted > KEPT_MAX && !awaitRoom(COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");
       }
-      buffer = BufferPool.take((int) wanted);
+      byte[] larger = BufferPool.tryTake((int) wanted);
+      if (larger == null) {
+        throw new IOException("no room for a command of the primary");
+      }
+      buffer = larger;
     }
     System.arraycopy(from, start, buffer, 0, kept);
     if (from != buffer) {

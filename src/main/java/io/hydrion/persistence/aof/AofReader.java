@@ -1,9 +1,12 @@
 package io.hydrion.persistence.aof;
 
+import static io.hydrion.persistence.log.ReadBuffers.READ;
+import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
+
+import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
@@ -25,8 +28,6 @@ final class AofReader {
   /** The longest line accepted, as in Redis. */
   private static final int LINE_MAX = 127;
 
-  private static final int READ = 64 * 1024;
-  private static final int RECORD_MAX = Integer.MAX_VALUE - 64;
   private static final byte[] MARK = Bytes.of("*2\r\n$4\r\nPING\r\n$43\r\nCRC");
   private static final int SUM_AT = MARK.length;
   private static final int LENGTH_AT = SUM_AT + 8;
@@ -250,7 +251,7 @@ final class AofReader {
   /** Makes room by discarding bytes that have been read. */
   private void compact() {
     if (at > 0 && (at == limit || at >= READ)) {
-      System.arraycopy(buffer, at, buffer, 0, limit - at);
+      buffer = ReadBuffers.compact(buffer, at, limit);
       base += at;
       limit -= at;
       at = 0;
@@ -408,12 +409,10 @@ final class AofReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = Arrays.copyOf(buffer, (int) Math.min(RECORD_MAX, 2L * buffer.length));
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
       }
-      if (limit == buffer.length) {
-        throw new IOException("a record has more than 2 GB");
-      }
-      int read = in.read(buffer, limit, buffer.length - limit);
+      long most = Math.min(buffer.length, (long) from + n + READ);
+      int read = in.read(buffer, limit, (int) most - limit);
       if (read < 0) {
         isAtEnd = true;
       } else {

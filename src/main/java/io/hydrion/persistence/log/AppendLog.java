@@ -1,5 +1,6 @@
 package io.hydrion.persistence.log;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.time.Clock;
 import java.io.Closeable;
 import java.io.IOException;
@@ -179,23 +180,45 @@ public final class AppendLog implements Closeable {
     return append(a, off, len, -1, -1);
   }
 
+  /**
+   * As {@link #append}, with an array from {@link BufferPool} that the caller gives up. A long
+   * record is then written from where it is.
+   */
+  long appendPooled(byte[] a, int off, int len, int first, int last) {
+    if (!buffer.fits(len) && buffer.hasRoomAround(a, off, len)) {
+      return appendLong(a, off, len, first, last);
+    }
+    long end = append(a, off, len, first, last);
+    BufferPool.release(a);
+    return end;
+  }
+
+  /** Fails the log in place of a record that is missing; returns the position to wait for. */
+  long appendGap() {
+    health.fail(new LogFailure(LogFailure.Step.OVERFLOW, "no memory for a record", false));
+    return buffer.skip();
+  }
+
   private long appendToFull(byte[] a, int off, int len, int first, int last) {
+    if (!buffer.fits(len)) {
+      byte[] copy = BufferPool.tryTake(buffer.roomBefore() + len + directory.paddingHead());
+      if (copy == null) {
+        return appendGap();
+      }
+      System.arraycopy(a, off, copy, buffer.roomBefore(), len);
+      return appendLong(copy, buffer.roomBefore(), len, first, last);
+    }
     long end = LogBuffer.FULL;
     while (end == LogBuffer.FULL) {
-      if (!buffer.fits(len)) {
-        return appendLong(a, off, len, first, last);
-      }
       makeRoom();
       end = buffer.append(a, off, len, first, last);
     }
     return end;
   }
 
-  /**
-   * Appends a record that does not fit into the buffer, and writes it to the file before returning.
-   */
-  private long appendLong(byte[] a, int off, int len, int first, int last) {
-    long end = buffer.appendLong(a, off, len, first, last);
+  /** Appends a record that does not fit into the buffer, and writes it before returning. */
+  private long appendLong(byte[] pooled, int off, int len, int first, int last) {
+    long end = buffer.appendLong(pooled, off, len, first, last);
     if (!buffer.isDropping()) {
       makeRoom();
     }

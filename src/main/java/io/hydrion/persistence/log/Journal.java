@@ -1,11 +1,15 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,15 +27,16 @@ public final class Journal {
    * record: they copy it, and the append log may also have to write its buffer to the file. A
    * thread that holds a lock of the append log never waits for this one.
    */
+  private static final Logger LOGGER = LogManager.getLogger(Journal.class);
   private static final byte[] SELECT = Bytes.of("*2\r\n$6\r\nSELECT\r\n$");
   private static final byte[] MULTI = Bytes.of("*1\r\n$5\r\nMULTI\r\n");
   private static final byte[] EXEC = Bytes.of("*1\r\n$4\r\nEXEC\r\n");
 
-  /** How much free space a record needs before its commands, in bytes. */
-  public static final int HEAD = 64;
+  /** Where a record's commands begin in its array. The room before is for the log's headers. */
+  public static final int HEAD = 192;
 
   /** How much free space a record needs after its commands, in bytes. */
-  public static final int TAIL = EXEC.length;
+  public static final int TAIL = 64;
 
   /**
    * The targets of a record, numbered as in {@code redis.set_repl}: the append log, the other
@@ -46,7 +51,7 @@ public final class Journal {
   @FunctionalInterface
   public interface Reader {
     /**
-     * Called before the first record.
+     * Called before the first record, and after a {@linkplain Journal#appendGap gap}.
      *
      * @param offset the {@link Journal#offset} at that moment
      */
@@ -63,6 +68,7 @@ public final class Journal {
 
   private final ReentrantLock lock = new ReentrantLock();
   private final List<Reader> readers = new CopyOnWriteArrayList<>();
+  private final AtomicLong pendingBytes = new AtomicLong();
   private volatile @Nullable AppendLog log;
   private volatile boolean isRead;
   private volatile long offset;
@@ -338,6 +344,7 @@ public final class Journal {
    *
    * @param a has {@link #HEAD} bytes before the commands, and {@link #TAIL} after them, that may be
    *     overwritten
+   * @param isPooled whether the array is from {@link BufferPool}, and the caller gives it up
    * @param isGroup whether there are several commands, which need MULTI and EXEC around them
    * @param firstDatabase the database of the first command
    * @param lastDatabase the database of the last command
@@ -346,12 +353,13 @@ public final class Journal {
    */
   public long append(
       byte[] a,
-      int off,
       int len,
+      boolean isPooled,
       boolean isGroup,
       int firstDatabase,
       int lastDatabase,
       int targets) {
+    int off = HEAD;
     int to = off + len;
     if (isGroup) {
       System.arraycopy(EXEC, 0, a, to, EXEC.length);
@@ -367,15 +375,55 @@ public final class Journal {
       }
       AppendLog current = log;
       if (current == null || (targets & LOG) == 0) {
+        BufferPool.release(isPooled ? a : Bytes.EMPTY);
         return 0;
       }
-      int from = isGroup ? putMulti(a, off) : off;
-      return current.keepsRecordsWhole()
-          ? current.append(a, off, len, firstDatabase, lastDatabase)
-          : current.append(a, from, to - from, firstDatabase, lastDatabase);
+      boolean isWrapped = isGroup && !current.keepsRecordsWhole();
+      int from = isWrapped ? putMulti(a, off) : off;
+      int n = isWrapped ? to - from : len;
+      return isPooled
+          ? current.appendPooled(a, from, n, firstDatabase, lastDatabase)
+          : current.append(a, from, n, firstDatabase, lastDatabase);
     } finally {
       lock.unlock();
     }
+  }
+
+  /**
+   * Stands in for a record that had no room on the heap. The append log acknowledges nothing until
+   * it has been rewritten, and no reader can go on from before the gap. The caller holds the locks
+   * of the record's keys.
+   *
+   * @return as {@link #append}
+   */
+  public long appendGap() {
+    LOGGER.warn(
+        "The changes of one command are too large for the heap. The append log is rewritten, and"
+            + " replicas need a full sync.");
+    lock.lock();
+    try {
+      if (!isFollowing) {
+        long end = offset + 1;
+        offset = end;
+        database = -1;
+        readers.forEach(reader -> reader.begin(end));
+      }
+      AppendLog current = log;
+      return current == null ? 0 : current.appendGap();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Counts the bytes of large records that are being built; negative when they are done. */
+  public void countPending(long bytes) {
+    pendingBytes.addAndGet(bytes);
+  }
+
+  /** The bytes of the append log's buffers, and of large records that are being built. */
+  public long memory() {
+    AppendLog current = log;
+    return pendingBytes.get() + (current == null ? 0 : current.memory());
   }
 
   /** Writes a MULTI command that ends at an index; returns where it begins. */

@@ -1,6 +1,5 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.memory.BufferPool;
 import org.jspecify.annotations.Nullable;
 
 /** Records that are written to the file together, and the cut that follows them. */
@@ -18,14 +17,10 @@ final class LogBatch {
 
   @Nullable LogRotation cut;
 
-  /**
-   * @param from bytes left free before the records
-   * @param capacity bytes for records
-   * @param behind bytes left free after them
-   */
-  LogBatch(int from, int capacity, int behind) {
-    limit = from + capacity;
-    bytes = BufferPool.take(limit + behind);
+  /** An empty batch with room for records between two offsets of the array. */
+  LogBatch(byte[] bytes, int from, int limit) {
+    this.bytes = bytes;
+    this.limit = limit;
     this.from = from;
     to = from;
   }

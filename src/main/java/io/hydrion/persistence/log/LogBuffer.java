@@ -70,12 +70,14 @@ final class LogBuffer {
     this.clock = clock;
     this.capacity = capacity;
     head = directory.recordHead();
-    active = newBatch(capacity);
-    spare = newBatch(capacity);
+    active = newBatch();
+    spare = newBatch();
   }
 
-  private LogBatch newBatch(int size) {
-    return new LogBatch(directory.batchHead(), size, directory.paddingHead());
+  private LogBatch newBatch() {
+    int from = directory.batchHead();
+    byte[] bytes = BufferPool.take(from + capacity + directory.paddingHead());
+    return new LogBatch(bytes, from, from + capacity);
   }
 
   void timestamps(boolean isOn) {
@@ -127,19 +129,45 @@ final class LogBuffer {
     }
   }
 
-  /** Adds a record that does not fit as its own batch; it should be written soon. */
+  /** How many bytes before its record {@link #appendLong} overwrites. */
+  int roomBefore() {
+    return directory.batchHead() + head + AppendLog.ROOM;
+  }
+
+  /** Whether a record can become a batch where it is. */
+  boolean hasRoomAround(byte[] a, int off, int len) {
+    return off >= roomBefore() && a.length - off - len >= directory.paddingHead();
+  }
+
+  /** Counts a record that is missing; returns the position after it. */
+  long skip() {
+    lock.lock();
+    try {
+      return advance(1);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Makes a record that does not fit a batch of its own, which should be written soon.
+   *
+   * @param a from the pool, to which the batch returns it; see {@link #hasRoomAround}
+   */
   long appendLong(byte[] a, int off, int len, int first, int last) {
     int sum = directory.recordSum(a, off, len);
-    LogBatch own = newBatch(needed(len));
     lock.lock();
     try {
       if (isDropping) {
+        BufferPool.release(a);
         return advance(len + head);
       }
       if (hasTimestamps) {
         beginSecond();
       }
       seal(null);
+      int from = (needsSelect(first) ? Journal.putSelect(a, off, first) : off) - head;
+      LogBatch own = new LogBatch(a, from, off + len);
       own.second = active.second;
       active.second = 0;
       put(own, a, off, len, sum, first, last);
@@ -175,8 +203,13 @@ final class LogBuffer {
   }
 
   @GuardedBy("lock")
+  private boolean needsSelect(int first) {
+    return first >= 0 && first != database;
+  }
+
+  @GuardedBy("lock")
   private void put(LogBatch batch, byte[] a, int off, int len, int sum, int first, int last) {
-    if (first >= 0 && first != database) {
+    if (needsSelect(first)) {
       int from = Journal.putSelect(a, off, first);
       int n = off + len - from;
       put(batch, a, from, n, directory.recordSum(a, from, n));
@@ -192,7 +225,9 @@ final class LogBuffer {
       directory.putRecordHead(batch.bytes, at, len, sum);
       at += head;
     }
-    System.arraycopy(a, off, batch.bytes, at, len);
+    if (a != batch.bytes) {
+      System.arraycopy(a, off, batch.bytes, at, len);
+    }
     batch.to = at + len;
   }
 
@@ -235,7 +270,7 @@ final class LogBuffer {
 
   /** Takes back a batch that has been written. */
   void recycle(LogBatch batch) {
-    if (batch.capacity() != capacity) {
+    if (batch.capacity() != capacity || batch.from != directory.batchHead()) {
       BufferPool.release(batch.bytes);
       return;
     }
@@ -263,7 +298,7 @@ final class LogBuffer {
     sealed.add(batch);
     LogBatch next = spare;
     spare = null;
-    active = next != null ? next : newBatch(capacity);
+    active = next != null ? next : newBatch();
   }
 
   // ---- restarting

@@ -19,7 +19,7 @@ public record LogFailure(Step step, String text, boolean heals) {
     SYNC,
     /** Opening the next file, or making it part of the log. */
     ROTATE,
-    /** The buffer was full while nothing could be written: records are missing. */
+    /** Records are missing: the buffer was full while nothing could be written, or the heap was. */
     OVERFLOW,
     /** There is no file yet: the log begins with a snapshot. */
     NOT_STARTED

@@ -1,9 +1,12 @@
 package io.hydrion.persistence.wal;
 
+import static io.hydrion.persistence.log.ReadBuffers.READ;
+import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
+
+import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import java.util.Arrays;
 
 /**
  * Reads a segment from front to back, a record at a time.
@@ -14,8 +17,6 @@ import java.util.Arrays;
  * were never acknowledged.
  */
 public final class WalReader {
-  private static final int READ = 64 * 1024;
-  private static final int RECORD_MAX = Integer.MAX_VALUE - 64;
   private static final byte[] MARK = Bytes.of("#SYNCED ");
   private static final int MARK_DIGITS = 20;
   private static final int MARK_LENGTH = MARK.length + 2 * MARK_DIGITS + 3;
@@ -226,7 +227,7 @@ public final class WalReader {
 
   private void compact() {
     if (at > 0 && (at == limit || at >= READ)) {
-      System.arraycopy(buffer, at, buffer, 0, limit - at);
+      buffer = ReadBuffers.compact(buffer, at, limit);
       base += at;
       limit -= at;
       at = 0;
@@ -239,9 +240,10 @@ public final class WalReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = Arrays.copyOf(buffer, (int) Math.min(RECORD_MAX, 2L * buffer.length));
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
       }
-      int read = in.read(buffer, limit, buffer.length - limit);
+      long most = Math.min(buffer.length, (long) from + n + READ);
+      int read = in.read(buffer, limit, (int) most - limit);
       if (read < 0) {
         isAtEnd = true;
       } else {

@@ -1,0 +1,47 @@
+package io.hydrion.persistence.log;
+
+import io.hydrion.memory.Heap;
+import java.io.IOException;
+
+/**
+ * Sizes the array in which a log is read. A record has to be in it as a whole, beside the keys, so
+ * it takes little more than the record, and only for that long.
+ */
+public final class ReadBuffers {
+  /** How much is read ahead, in bytes. */
+  public static final int READ = 64 * 1024;
+
+  /** The longest record, in bytes. */
+  public static final int RECORD_MAX = Integer.MAX_VALUE - 64;
+
+  private static final int KEPT_MAX = 2 << 20;
+
+  private ReadBuffers() {}
+
+  /**
+   * Copies a full array into a longer one.
+   *
+   * @param needed how many bytes are known to be needed in all
+   * @throws IOException when the heap has no room
+   */
+  public static byte[] grow(byte[] full, long needed) throws IOException {
+    if (full.length == RECORD_MAX) {
+      throw new IOException("a record has more than 2 GB");
+    }
+    int length = (int) Math.min(Math.max(needed + READ, full.length * 3L / 2), RECORD_MAX);
+    byte[] longer = Heap.tryBytes(length, true);
+    if (longer == null) {
+      throw new IOException("the heap has no room for a record of " + needed + " bytes or more");
+    }
+    System.arraycopy(full, 0, longer, 0, full.length);
+    return longer;
+  }
+
+  /** Moves a range to the start of the array, or of a shorter one, which is returned. */
+  public static byte[] compact(byte[] array, int from, int to) {
+    boolean shrinks = array.length > KEPT_MAX && to - from < KEPT_MAX;
+    byte[] target = shrinks ? new byte[KEPT_MAX] : array;
+    System.arraycopy(array, from, target, 0, to - from);
+    return target;
+  }
+}
