@@ -926,6 +926,24 @@ class FullCacheTest {
   }
 
   @Test
+  void longNamesAndManyMessages_areRefused() throws IOException {
+    start(true, "--maxmemory 150mb --maxmemory-policy allkeys-lru --notify-keyspace-events KEAm");
+    write(160 * MB, 100_000);
+    String name = "n".repeat(36 * MB);
+    List<ThrowingCallable> commands =
+        List.of(
+            () -> client.get(name),
+            () -> client.set(name, "v"),
+            () -> client.configGet(name),
+            () -> client.configSet(name, "1"),
+            () ->
+                client.eval("local m = ('x'):rep(1e5) while redis.call('publish', 'c', m) do end"));
+    for (ThrowingCallable command : commands) {
+      assertThatThrownBy(command).hasMessageStartingWith("OOM");
+    }
+  }
+
+  @Test
   void scriptWithAFewMegabytes_runsInACacheThatFillsTheHeap() throws IOException {
     start(true, "--maxmemory 100% --maxmemory-policy allkeys-random");
     write(220 * MB, 4000);

@@ -382,7 +382,7 @@ public final class CommandExecutor {
         return null;
       }
       context.waiters().remove(waiter);
-      return out.toBytes();
+      return copyReply(request, out);
     } finally {
       out.clear();
       request.clear();
@@ -666,6 +666,12 @@ public final class CommandExecutor {
       if (refusal == null) {
         if (stores.isUsed()) {
           request.worker().storeRules().begin(request);
+        }
+        request.requireRoomForKeys();
+        if (request.isCalledByScript()
+            && request.worker().changes().isFull()
+            && !request.isReplaying()) {
+          throw new CommandError("OOM there is no room for more messages in one script");
         }
         if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
           request.requireHeadroom();

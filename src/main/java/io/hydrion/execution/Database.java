@@ -40,6 +40,8 @@ import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +50,8 @@ import org.jspecify.annotations.Nullable;
  * clients. Belongs to a worker; the locks of the keys' shards are held.
  */
 public final class Database implements AggregateValue.Owner {
+  private static final Logger LOG = LogManager.getLogger(Database.class);
+
   private static final int LAZILY_FREED_MIN = 64;
 
   private final Request request;
@@ -654,8 +658,9 @@ public final class Database implements AggregateValue.Owner {
 
   /** Names a field that changes, by its argument, for {@link #changedFields}. */
   public void changesField(int argument) {
-    if (flags.notifiesFields()) {
-      changedNames.add(request.copy(argument));
+    if (flags.notifiesFields() && hasRoomForEvent(request.length(argument))) {
+      changedNames.add(
+          Bytes.copy(request.bytes(), request.offset(argument), request.length(argument)));
     }
   }
 
@@ -838,16 +843,25 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void notifyEvent(Entry entry, int eventClass, String event) {
-    if ((flags.notifiedClasses() & eventClass) != 0) {
+    if ((flags.notifiedClasses() & eventClass) != 0 && hasRoomForEvent(entry.keyLength())) {
       worker
           .changes()
           .add(new PostCommandTasks.Event(eventClass, event, index, entry.copyKey(), List.of()));
     }
   }
 
+  private static boolean hasRoomForEvent(long nameBytes) {
+    boolean hasRoom = Request.hasRoomForName(nameBytes);
+    if (!hasRoom) {
+      LOG.warn("A keyspace event is not published: no room for a name of {} bytes", nameBytes);
+    }
+    return hasRoom;
+  }
+
   /** Publishes an event of a hash with the names of its fields. */
   private void notifyEvent(Entry entry, String event, List<byte[]> fields) {
-    if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0) {
+    if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0
+        && hasRoomForEvent(entry.keyLength() + PostCommandTasks.length(fields))) {
       List<byte[]> names = List.copyOf(fields);
       worker
           .changes()

@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
 import java.util.ArrayDeque;
@@ -30,11 +32,37 @@ public final class PostCommandTasks {
   /** A message that was published under locks. */
   record Message(PubSub.Kind kind, byte[] channel, byte[] payload) implements Notice {}
 
+  /** About what a notice takes besides its texts. */
+  private static final int NOTICE_BYTES = 80;
+
   private final List<Notice> notices = new ArrayList<>();
   private final Deque<DatabaseKey> ready = new ArrayDeque<>();
 
+  private long bytes;
+
   void add(Notice notice) {
     notices.add(notice);
+    bytes +=
+        NOTICE_BYTES
+            + switch (notice) {
+              case Event event -> event.key.length + length(event.fields);
+              case Message message -> (long) message.channel.length + message.payload.length;
+              case AfterReplyTask unused -> 0;
+            };
+  }
+
+  static long length(List<byte[]> names) {
+    long sum = 0;
+    for (byte[] name : names) {
+      sum += name.length;
+    }
+    return sum;
+  }
+
+  /** Whether a script has so much to publish that it must not go on. */
+  boolean isFull() {
+    return bytes > SlabAllocator.SMALL_MAX
+        && (bytes > Heap.capacity() / 3 || !Heap.hasRoomFor(SlabAllocator.SMALL_MAX));
   }
 
   /** Records that blocked clients may now be served from a key. */
@@ -55,6 +83,7 @@ public final class PostCommandTasks {
     }
     List<Notice> taken = List.copyOf(notices);
     notices.clear();
+    bytes = 0;
     return taken;
   }
 
@@ -66,12 +95,14 @@ public final class PostCommandTasks {
   /** Moves another worker's notes here; the other will not act on them. */
   public void takeOver(PostCommandTasks other) {
     notices.addAll(other.notices);
+    bytes += other.bytes;
     other.ready.forEach(this::addReady);
     other.clear();
   }
 
   void clear() {
     notices.clear();
+    bytes = 0;
     ready.clear();
   }
 }

@@ -6,6 +6,7 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.KeyFinder;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -47,6 +48,8 @@ public final class Request implements Arguments {
   private static final int NAME_MAX = 128;
 
   private static final int POOLED_COPY_MIN = 256 * 1024;
+
+  private static final int NAME_COPIES = 6;
 
   private static final int UNKNOWN = -1;
 
@@ -432,6 +435,27 @@ public final class Request implements Arguments {
     }
   }
 
+  /**
+   * Whether the heap has room for what becomes of a key, a field or an option of this length: it is
+   * copied for watchers, events and error messages, and none of these copies can fail.
+   */
+  static boolean hasRoomForName(long length) {
+    return length <= SlabAllocator.SMALL_MAX || Heap.hasRoomFor(NAME_COPIES * length);
+  }
+
+  private static void requireRoomForName(long length) {
+    if (!hasRoomForName(length)) {
+      throw new StoreFullException("no room for copies of a long name");
+    }
+  }
+
+  /** Refuses a command whose keys are too long for the heap as it is. */
+  void requireRoomForKeys() {
+    if (byteCount() > SlabAllocator.SMALL_MAX && !isReplaying()) {
+      boolean unused = keys((i, flags) -> requireRoomForName(length(i)));
+    }
+  }
+
   /** Writes the command as an array of bulk strings, which is how clients send it. */
   public void writeTo(RespWriter out) {
     out.array(argc);
@@ -471,6 +495,7 @@ public final class Request implements Arguments {
 
   /** An argument as a Latin-1 string. */
   public String text(int i) {
+    requireRoomForName(length(i));
     return Bytes.string(bytes, offset(i), length(i));
   }
 
@@ -478,6 +503,7 @@ public final class Request implements Arguments {
   public String textOfC(int i) {
     int end = offset(i) + length(i);
     int zero = Bytes.indexOf(bytes, offset(i), end, '\0');
+    requireRoomForName(length(i));
     return Bytes.string(bytes, offset(i), (zero < 0 ? end : zero) - offset(i));
   }
 
@@ -631,6 +657,9 @@ public final class Request implements Arguments {
   }
 
   public byte[] copy(int i) {
+    if (length(i) > SlabAllocator.SMALL_MAX && !Heap.hasReserveFor(length(i))) {
+      throw new StoreFullException("no room for a copy of an argument");
+    }
     return Bytes.copy(bytes, offset(i), length(i));
   }
 
@@ -836,6 +865,7 @@ public final class Request implements Arguments {
 
   /** An argument as text; null if it is not valid UTF-8. */
   public @Nullable String utf8(int i) {
+    requireRoomForName(length(i));
     String text = new String(bytes(), offset(i), length(i), StandardCharsets.UTF_8);
     return Arrays.equals(Bytes.utf8(text), copy(i)) ? text : null;
   }
