@@ -944,6 +944,45 @@ class FullCacheTest {
   }
 
   @Test
+  void readThatCannotFit_leavesMostKeys() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru");
+    write(200 * MB, 50_000);
+    client.eval("for i = 1, 1000 do redis.call('rpush', 'ones', 1) end");
+    client.set(Bytes.of("w1"), value(1, MB));
+    long before = client.dbSize();
+    assertThatThrownBy(() -> client.sortReadonly("ones", new SortingParams().by("w*").alpha()))
+        .hasMessageStartingWith("OOM");
+    assertThat(client.dbSize()).isGreaterThan(before / 2);
+  }
+
+  @Test
+  void expiryOfFields_thatFillsTheHeapHalfWay_isLoggedAsItRan() throws Exception {
+    start(true, LOGGED);
+    for (int i = 0; i < 6; i++) {
+      client.eval("for i = 1, 50000 do redis.call('hset', 'h', ARGV[1] + i, 1) end", 0, i + "e5");
+    }
+    List<String> fields = List.copyOf(client.hkeys("h"));
+    write(200 * MB, 50_000);
+    assertThatThrownBy( // RENAME is allowed at the limit
+            () -> {
+              for (int i = 0; i < keys; i++) {
+                client.rename(key(i), Bytes.of(i + "k".repeat(200_000)));
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    assertThatThrownBy(
+            () -> {
+              for (int i = 0; i < fields.size(); i += 500) {
+                client.hexpire("h", 9999, fields.subList(i, i + 500).toArray(String[]::new));
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    String digest = digest();
+    restart(LOGGED);
+    assertThat(digest()).isEqualTo(digest);
+  }
+
+  @Test
   void scriptWithAFewMegabytes_runsInACacheThatFillsTheHeap() throws IOException {
     start(true, "--maxmemory 100% --maxmemory-policy allkeys-random");
     write(220 * MB, 4000);

@@ -69,19 +69,4 @@ public final class MemoryCheck {
     long max = Math.min(request.settings().get(PROTO_MAX_BULK_LEN), LENGTH_MAX);
     return length > max || more > max - length;
   }
-
-  /**
-   * Refuses a command that may grow the data beyond maxmemory, as in Redis, before it fills the
-   * heap. The margin lets consumers drain a full server.
-   *
-   * @throws StoreFullException in that case
-   */
-  public static void forGrowth(Request request) {
-    MemoryBudget budget = request.worker().context().budget();
-    if (!request.isReplaying()
-        && !request.session().isPrimary()
-        && budget.heapExcess() > budget.capacity() / 32) {
-      throw new StoreFullException("the heap is full");
-    }
-  }
 }

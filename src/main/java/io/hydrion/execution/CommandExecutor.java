@@ -510,7 +510,10 @@ public final class CommandExecutor {
     } catch (CommandError e) {
       worker.out().error(e.getMessage());
     } catch (StoreFullException e) {
-      throw new IOException("Out of memory while running the append only file again", e);
+      throw new IOException(
+          "Out of memory while running the append only file again. Its files are unchanged. Start"
+              + " with more memory; a lower maxmemory applies after loading.",
+          e);
     } finally {
       request.db().closeDrafts();
       worker.locks().release();
@@ -668,6 +671,9 @@ public final class CommandExecutor {
           request.worker().storeRules().begin(request);
         }
         request.requireRoomForKeys();
+        if (request.worker().isNested() && request.command().has(CommandFlags.DENYOOM)) {
+          request.requireHeapWithinLimit();
+        }
         if (request.isCalledByScript()
             && request.worker().changes().isFull()
             && !request.isReplaying()) {
@@ -706,6 +712,9 @@ public final class CommandExecutor {
         out.truncate(length);
         request.worker().lackingBytes = e.bytes() + 2 * drafted;
         return Handling.NO_MEMORY;
+      }
+      if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
+        effects.failedHalfWay();
       }
       replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
     } catch (CommandError e) {

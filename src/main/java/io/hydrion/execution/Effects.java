@@ -52,7 +52,13 @@ public final class Effects {
       Math.min(Heap.capacity() / 3 + UNCHECKED_MAX, Integer.MAX_VALUE - 128);
 
   /** No key is evicted for the record of a script beyond this, or it could empty the cache. */
-  private static final long EVICTING_MAX = Heap.capacity() / 16;
+  private static final long EVICTING_MAX = Heap.capacity() / 32;
+
+  /** A server with the same heap needs room for so many copies of a record to load it. */
+  private static final int LOADING_COPIES = 2;
+
+  /** The same for a replica, which also queues its commands and logs them. */
+  private static final int REPLICA_COPIES = 4;
 
   private static final String NO_ROOM =
       "OOM there is no room for more changes in one script or transaction";
@@ -168,7 +174,14 @@ public final class Effects {
       return;
     }
     long needed = request.respLength();
-    if (tryReserve(needed)) {
+    long capacity = capacityFor(needed + OPTIONS_BYTES);
+    if (request.isCalledByScript() && length > needed) { // it could grow without end
+      capacity *= journal.hasReaders() ? REPLICA_COPIES : LOADING_COPIES;
+    }
+    if (!isKept
+        || isLost
+        || hasRoom(needed + OPTIONS_BYTES)
+        || (hasHeapFor(capacity) && tryReserve(needed))) {
       return;
     }
     boolean mayEvict = request.command().has(CommandFlags.DENYOOM);
@@ -178,8 +191,16 @@ public final class Effects {
             || (request.isCalledByScript() && length > EVICTING_MAX))) {
       throw new CommandError(NO_ROOM);
     } else if (mayEvict) {
-      throw StoreFullException.beforeChanges(capacityFor(needed + OPTIONS_BYTES));
+      throw StoreFullException.beforeChanges(capacity);
     }
+  }
+
+  private boolean hasHeapFor(long room) {
+    if (Heap.hasReserveFor(room)) {
+      return true;
+    }
+    slabs.releaseEmpty(); // keys may have been evicted for it
+    return Heap.hasReserveFor(room);
   }
 
   /** Makes room for further effects of about this many bytes; false when there is none. */
@@ -260,6 +281,16 @@ public final class Effects {
     }
   }
 
+  /**
+   * Called when the heap has run full after a change. A command that has not named what it did
+   * cannot be logged as it was sent, since it would run to its end.
+   */
+  void failedHalfWay() {
+    if (isKept && !isNamed) {
+      lose();
+    }
+  }
+
   /** Called after a nested command: the outer one is not logged as well. */
   public void endNested() {
     isNamed = true;
@@ -271,6 +302,7 @@ public final class Effects {
       return;
     }
     if (request.worker().isNested()) { // it keeps its place among the changes around it
+      prepare(request);
       int before = targets;
       setTargets(before & Journal.READERS);
       Effects unused =
@@ -442,12 +474,7 @@ public final class Effects {
     if (capacity <= UNCHECKED_MAX) {
       return capacity <= KEPT_MAX ? new byte[capacity] : BufferPool.take(capacity);
     }
-    byte[] array = BufferPool.tryTake(capacity);
-    if (array == null) {
-      slabs.releaseEmpty(); // keys may have been evicted for it
-      return BufferPool.tryTake(capacity);
-    }
-    return array;
+    return BufferPool.tryTake(capacity);
   }
 
   /** Returns to the worker's own array; gives the pool's one to the caller, or an empty one. */

@@ -114,6 +114,15 @@ public final class LongCommands {
   }
 
   private void run(Turn turn) {
+    try {
+      runAll(turn);
+    } catch (RuntimeException e) { // its client would wait for ever
+      turn.session.output().close(true);
+      throw e;
+    }
+  }
+
+  private void runAll(Turn turn) {
     Session session = turn.session;
     Worker worker = workers.take();
     ByteArrayOutputStream replies = new ByteArrayOutputStream();

@@ -7,6 +7,7 @@ import io.hydrion.commandspec.KeyFinder;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -446,6 +447,19 @@ public final class Request implements Arguments {
   private static void requireRoomForName(long length) {
     if (!hasRoomForName(length)) {
       throw new StoreFullException("no room for copies of a long name");
+    }
+  }
+
+  /**
+   * Refuses a command that may grow the data beyond maxmemory, as in Redis, before it fills the
+   * heap so far that it would not load again. The margin lets consumers drain a full server.
+   *
+   * @throws StoreFullException in that case
+   */
+  public void requireHeapWithinLimit() {
+    MemoryBudget budget = worker.context().budget();
+    if (!isReplaying() && budget.heapExcess() > budget.capacity() / 32) {
+      throw new StoreFullException("the heap is full");
     }
   }
 

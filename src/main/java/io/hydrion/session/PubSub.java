@@ -1,5 +1,8 @@
 package io.hydrion.session;
 
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.text.Glob;
@@ -11,10 +14,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** Channels, patterns and shard channels, and their subscribers. Thread-safe. */
 public final class PubSub {
+  private static final Logger LOG = LogManager.getLogger(PubSub.class);
+
   /** What can be subscribed to. */
   public enum Kind {
     CHANNEL("subscribe", "unsubscribe", "message"),
@@ -233,8 +240,13 @@ public final class PubSub {
     }
     publish(messenger, Kind.CHANNEL, channel, message);
     if (!relays.isEmpty()) {
-      byte[] push = new Encoded(Kind.CHANNEL, null, channel, message).bytes(true);
-      relays.forEach(node -> node.output().send(push));
+      Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
+      for (Session node : relays) {
+        byte[] push = encoded.bytesOrClose(node, true);
+        if (push != null) {
+          node.output().send(push);
+        }
+      }
     }
   }
 
@@ -286,7 +298,10 @@ public final class PubSub {
       Session session = entry.getKey();
       if (audience.test(session)
           && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
-        messenger.deliver(session, message.bytes(session.isResp3()), entry.getValue());
+        byte[] bytes = message.bytesOrClose(session, session.isResp3());
+        if (bytes != null) {
+          messenger.deliver(session, bytes, entry.getValue());
+        }
         receivers++;
       }
     }
@@ -308,7 +323,19 @@ public final class PubSub {
       this.message = message;
     }
 
-    byte[] bytes(boolean resp3) {
+    /** Null when the heap has no room. The receiver is closed then, so it knows of the loss. */
+    byte @Nullable [] bytesOrClose(Session receiver, boolean resp3) {
+      try {
+        return bytes(resp3);
+      } catch (ReplyTooLargeException e) {
+        LOG.warn("Closing client {}: no room for a message to it", receiver.address());
+        receiver.cutOff();
+        receiver.output().close(true);
+        return null;
+      }
+    }
+
+    private byte[] bytes(boolean resp3) {
       int form = resp3 ? 1 : 0;
       byte[] bytes = forms[form];
       if (bytes == null) {
@@ -321,6 +348,9 @@ public final class PubSub {
         }
         writer.bulk(channel);
         writer.bulk(message);
+        if (writer.length() > SlabAllocator.SMALL_MAX && !Heap.hasReserveFor(writer.length())) {
+          throw new ReplyTooLargeException();
+        }
         bytes = writer.toBytes();
         forms[form] = bytes;
       }

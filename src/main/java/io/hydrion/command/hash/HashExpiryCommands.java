@@ -201,19 +201,22 @@ public final class HashExpiryCommands {
     }
     ChangedFields updated = new ChangedFields(request);
     int deleted = 0;
-    for (int i = first; i < request.argc(); i++) {
-      int result = setExpiry(request, hash, i, at, condition);
-      if (result == DONE) {
-        updated.add(i);
+    try {
+      for (int i = first; i < request.argc(); i++) {
+        int result = setExpiry(request, hash, i, at, condition);
+        if (result == DONE) {
+          updated.add(i);
+        }
+        deleted += result == DELETED ? 1 : 0;
+        out.integer(result);
       }
-      deleted += result == DELETED ? 1 : 0;
-      out.integer(result);
-    }
-    String event = deleted > 0 ? "hdel" : "hexpire";
-    request.db().changedFields(entry, hash, updated.count + deleted, event, null);
-    if (updated.count > 0) {
-      Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
-      updated.name(effect.arguments(request, 3, from));
+    } finally { // the heap may run full half-way
+      String event = deleted > 0 ? "hdel" : "hexpire";
+      request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+      if (updated.count > 0) {
+        Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
+        updated.name(effect.arguments(request, 3, from));
+      }
     }
   }
 
@@ -324,20 +327,23 @@ public final class HashExpiryCommands {
       return;
     }
     ChangedFields persisted = new ChangedFields(request);
-    for (int i = first; i < request.argc(); i++) {
-      if (!isLive(request, hash, i)) {
-        out.integer(FIELD_MISSING);
-      } else if (hash.expireAt() == Partition.NEVER) {
-        out.integer(NO_EXPIRY);
-      } else {
-        hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
-        persisted.add(i);
-        out.integer(DONE);
+    try {
+      for (int i = first; i < request.argc(); i++) {
+        if (!isLive(request, hash, i)) {
+          out.integer(FIELD_MISSING);
+        } else if (hash.expireAt() == Partition.NEVER) {
+          out.integer(NO_EXPIRY);
+        } else {
+          hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
+          persisted.add(i);
+          out.integer(DONE);
+        }
       }
-    }
-    request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
-    if (persisted.count > 0) {
-      persisted.name(persisted.effect("HPERSIST", 1));
+    } finally { // the heap may run full half-way
+      request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
+      if (persisted.count > 0) {
+        persisted.name(persisted.effect("HPERSIST", 1));
+      }
     }
   }
 
@@ -396,27 +402,30 @@ public final class HashExpiryCommands {
     }
     ChangedFields updated = new ChangedFields(request);
     int deleted = 0;
-    for (int i = first; i < request.argc(); i++) {
-      if (!HashCommands.replyValue(request, out, hash, i)) {
-        continue;
-      }
-      if (unit != null) {
-        boolean stays = setExpiry(request, hash, i, at, FieldOptions.Condition.NONE) == DONE;
-        if (stays) {
+    try {
+      for (int i = first; i < request.argc(); i++) {
+        if (!HashCommands.replyValue(request, out, hash, i)) {
+          continue;
+        }
+        if (unit != null) {
+          boolean stays = setExpiry(request, hash, i, at, FieldOptions.Condition.NONE) == DONE;
+          if (stays) {
+            updated.add(i);
+          }
+          deleted += stays ? 0 : 1;
+        } else if (persists && hash.expireAt() != Partition.NEVER) {
+          hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
           updated.add(i);
         }
-        deleted += stays ? 0 : 1;
-      } else if (persists && hash.expireAt() != Partition.NEVER) {
-        hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
-        updated.add(i);
       }
-    }
-    String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
-    request.db().changedFields(entry, hash, updated.count + deleted, event, null);
-    if (updated.count > 0) {
-      Effects effect =
-          persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
-      updated.name(effect);
+    } finally { // the heap may run full half-way
+      String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
+      request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+      if (updated.count > 0) {
+        Effects effect =
+            persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
+        updated.name(effect);
+      }
     }
   }
 
@@ -453,9 +462,9 @@ public final class HashExpiryCommands {
       }
     } finally { // the heap may run full half-way
       request.db().changedFields(entry, hash, written, "hset", also);
-      if (written > 0 && !deletes) {
-        options.logTo(request);
-      }
+    }
+    if (!deletes) {
+      options.logTo(request);
     }
     out.integer(1);
   }

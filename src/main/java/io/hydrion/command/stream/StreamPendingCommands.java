@@ -3,7 +3,6 @@ package io.hydrion.command.stream;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -111,7 +110,7 @@ public final class StreamPendingCommands {
   // ---- claiming
 
   private static void autoClaim(Request request, RespWriter out) {
-    MemoryCheck.forGrowth(request);
+    request.requireHeapWithinLimit();
     Entry entry = request.readKey(1);
     if (!request.isLong(4)) {
       throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
@@ -193,7 +192,7 @@ public final class StreamPendingCommands {
   }
 
   private static void claim(Request request, RespWriter out) {
-    MemoryCheck.forGrowth(request);
+    request.requireHeapWithinLimit();
     Entry entry = request.readKey(1);
     StreamValue stream = request.db().stream(entry);
     ConsumerGroup group = group(request, stream);

@@ -5,7 +5,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BlockingOptions;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -112,7 +111,7 @@ public final class StreamReadCommands {
   }
 
   private static void readGroup(Request request, RespWriter out) {
-    MemoryCheck.forGrowth(request);
+    request.requireHeapWithinLimit();
     request.logOnlyNamed(); // only the named effects
     new StreamReadCommands(request, out, true).run();
   }

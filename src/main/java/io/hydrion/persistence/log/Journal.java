@@ -398,7 +398,7 @@ public final class Journal {
    */
   public long appendGap() {
     LOGGER.warn(
-        "The changes of one command are too large for the heap. The append log is rewritten, and"
+        "The heap has no room for the changes of a command. The append log is rewritten, and"
             + " replicas need a full sync.");
     lock.lock();
     try {
