@@ -17,9 +17,13 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +49,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   final BitSet slots;
   private final Deployment source;
   private final Destination destination;
+  private final ReadWriteLock writing;
   private final CommandRouter router;
   private final Progress progress;
   private final AtomicLong writes = new AtomicLong();
@@ -62,6 +67,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private int database;
   private boolean isAsked;
 
+  /** The stores that the shard has at this point of its stream, by number. */
+  private final Map<Integer, StoreDefinition> stores = new HashMap<>();
+
   ShardFollower(
       Deployment source,
       BitSet slots,
@@ -71,6 +79,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     this.source = source;
     this.slots = slots;
     this.destination = destination;
+    writing = destination.stores.writing;
     this.router = router;
     this.progress = progress;
   }
@@ -137,10 +146,16 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       throw new TransferException("the source does not send a snapshot: " + answer[0]);
     }
     SnapshotTransfer transfer = SnapshotTransfer.begin(requireNonNull(link).wire, n -> {});
-    Disk.Input stream =
-        transfer.end(
-            RdbPayloads.read(transfer.input(), key -> slots.get(ShardMap.slot(key)), this));
-    router.flush();
+    Disk.Input stream;
+    writing.readLock().lock();
+    try {
+      stream =
+          transfer.end(
+              RdbPayloads.read(transfer.input(), key -> slots.get(ShardMap.slot(key)), this));
+      router.flush();
+    } finally {
+      writing.readLock().unlock();
+    }
     replicationId = answer[1];
     offset = Long.parseLong(answer[2]);
     return stream;
@@ -148,7 +163,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
 
   @Override
   public void key(RdbPayloads.Key key) throws IOException {
-    destination.add(router, key);
+    if (!isDropped(key.database())) {
+      destination.add(router, key);
+    }
   }
 
   @Override
@@ -159,7 +176,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   @Override
   public void auxField(String name, RdbString value) throws IOException {
     if (name.equals(RdbFileWriter.STORE_FIELD)) {
-      destination.stores.add(router, StoreDefinition.of(value.text()));
+      addStore(StoreDefinition.of(value.text()));
     } else if (name.equals("repl-stream-db")) {
       database = Math.max(0, Integer.parseInt(value.text()));
     }
@@ -180,8 +197,13 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       if (n < 0) {
         return requireNonNull(link).lost(new EOFException());
       }
-      commands.write(buffer, 0, n);
-      router.flush();
+      writing.readLock().lock();
+      try {
+        commands.write(buffer, 0, n);
+        router.flush();
+      } finally {
+        writing.readLock().unlock();
+      }
       offset = start + commands.size();
       if (isAsked) {
         isAsked = false;
@@ -234,8 +256,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
         case "flushall", "flushdb" -> flush(name.equals("flushall"));
         case "function" -> changeFunctions(words);
         case "store.create", "store.alter", "store.drop" ->
-            destination.stores.repeat(
-                router, name, Arrays.stream(words).skip(1).map(Bytes::string).toList());
+            changeStore(name, Arrays.stream(words).skip(1).map(Bytes::string).toList());
         case "swapdb" -> swap(words);
         case "cluster" -> throw resharded();
         case "del", "unlink" -> {
@@ -256,6 +277,44 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     }
   }
 
+  private boolean isDropped(int number) {
+    return !stores.isEmpty() && destination.stores.isDropped(stores.get(number));
+  }
+
+  private void addStore(StoreDefinition store) throws IOException {
+    stores.put(store.number(), store);
+    if (!isDropped(store.number())) {
+      destination.stores.add(router, store);
+    }
+  }
+
+  /** Each shard of a cluster reports the same changes, at its own pace. */
+  private void changeStore(String command, List<String> arguments) throws IOException {
+    String name = arguments.getFirst();
+    StoreDefinition store =
+        stores.values().stream().filter(each -> each.name().equals(name)).findAny().orElse(null);
+    if (command.equals("store.create")) {
+      addStore(StoreDefinition.of(arguments));
+    } else if (command.equals("store.drop") && store != null) {
+      stores.remove(store.number());
+      dropStore(store);
+    } else if (command.equals("store.alter") && !destination.stores.isDropped(store)) {
+      destination.stores.alter(router, name, arguments.subList(1, arguments.size()));
+    }
+  }
+
+  private void dropStore(StoreDefinition store) throws IOException {
+    router.flush();
+    writing.readLock().unlock();
+    writing.writeLock().lock();
+    try {
+      destination.stores.drop(router, store);
+    } finally {
+      writing.readLock().lock();
+      writing.writeLock().unlock();
+    }
+  }
+
   private static String lowerCase(byte[][] words, int i) {
     return i < words.length ? Bytes.string(words[i]).toLowerCase(Locale.ROOT) : "";
   }
@@ -264,8 +323,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     int slot = ShardMap.slot(key);
     if (!slots.get(slot)) {
       throw resharded();
+    } else if (!isDropped(database)) {
+      router.write(database, slot, words);
     }
-    router.write(database, slot, words);
   }
 
   /** Two streams have no common order, so a key that moves between them could be lost. */
@@ -279,6 +339,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
 
   /** Deletes the keys of this shard only. */
   private void flush(boolean isAll) throws IOException {
+    if (!isAll && isDropped(database)) {
+      return;
+    }
     router.requireDatabase(isAll ? 0 : database);
     for (int each : isAll ? router.databases() : Set.of(database)) {
       if (hasAllSlots()) {

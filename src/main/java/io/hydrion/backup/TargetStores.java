@@ -10,6 +10,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +29,12 @@ final class TargetStores {
 
   /** The stores that have come from the source, each of whose shards names them all. */
   private final Map<String, Integer> added = new HashMap<>();
+
+  /** The ids of a cluster's stores that one of its shards has dropped. Others may lag behind. */
+  private final Set<Long> dropped = ConcurrentHashMap.newKeySet();
+
+  /** Followers share it while they have writes under way; one that drops a store holds it alone. */
+  final ReadWriteLock writing = new ReentrantReadWriteLock();
 
   private boolean hasEnded;
 
@@ -137,23 +146,28 @@ final class TargetStores {
     }
   }
 
-  /** Repeats STORE.CREATE, STORE.ALTER or STORE.DROP; the command's name is in lower case. */
-  synchronized void repeat(CommandRouter router, String command, List<String> arguments)
+  /** Repeats STORE.ALTER. */
+  synchronized void alter(CommandRouter router, String name, List<String> changes)
       throws IOException {
-    String name = arguments.getFirst();
-    if (command.equals("store.create")) {
-      add(router, StoreDefinition.of(arguments));
-    } else if (command.equals("store.alter")) {
-      StoreDefinition old = added.containsKey(name) ? suspended.get(name) : StoreDefinition.DEFAULT;
-      if (old != null && old.name().equals(name)) {
-        StoreOptions options = old.options().with(arguments.subList(1, arguments.size()));
-        added.put(name, old.number());
-        alter(router, new StoreDefinition(name, old.number(), options));
-      }
-    } else if (added.remove(name) != null) {
-      suspended.remove(name);
-      router.primaries().getFirst().call("STORE.DROP", name);
+    StoreDefinition old = added.containsKey(name) ? suspended.get(name) : StoreDefinition.DEFAULT;
+    if (old != null && old.name().equals(name)) {
+      added.put(name, old.number());
+      alter(router, new StoreDefinition(name, old.number(), old.options().with(changes)));
     }
+  }
+
+  /** Repeats STORE.DROP, for the first shard that has it. */
+  synchronized void drop(CommandRouter router, StoreDefinition store) throws IOException {
+    boolean isFirst = store.id() == StoreDefinition.NO_ID || dropped.add(store.id());
+    if (isFirst && added.remove(store.name()) != null) {
+      suspended.remove(store.name());
+      router.primaries().getFirst().call("STORE.DROP", store.name());
+    }
+  }
+
+  /** Whether what a shard still sends for a store is to be left out; null: a plain database. */
+  boolean isDropped(@Nullable StoreDefinition store) {
+    return store != null && dropped.contains(store.id());
   }
 
   private void alter(CommandRouter router, StoreDefinition store) throws IOException {

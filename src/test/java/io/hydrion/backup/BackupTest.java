@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
-import io.hydrion.HydrionClient;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.ImportTool;
 import io.hydrion.cli.Keygen;
@@ -16,7 +15,6 @@ import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SimulatedDisk;
@@ -563,13 +561,6 @@ class BackupTest extends Deployments {
     }
   }
 
-  private static String inStore(Hydrion server, String store, String command) {
-    try (HydrionClient client = server.newClient()) {
-      client.call("SELECT", store);
-      return String.valueOf(CommandTest.run(client, command.split(" ")));
-    }
-  }
-
   @Test
   void stores_comeBackWithTheirNumbers_andGiveNoKeyATtl() throws IOException {
     Hydrion source = server();
@@ -615,6 +606,19 @@ class BackupTest extends Deployments {
           .startsWith(call(source, "STORE.INFO " + store).split("keys, ", -1)[0]);
       assertThat(inStore(target, store, "GET k")).isEqualTo(store);
       assertThat(inStore(target, store, "TTL k")).isEqualTo("-1");
+    }
+  }
+
+  @Test
+  void storesOfACluster_comeBackInAnother_andInASingleServer() throws IOException {
+    Hydrion source = cluster(2).getFirst();
+    fillStores(source);
+    List<String> content = storesOf(source);
+    assertThat(content).contains("59", "brief59", "\0cold59");
+    assertSucceeds(backup(source.port()));
+    for (Hydrion target : List.of(cluster(3).getLast(), server())) {
+      assertSucceeds(restore(target.port()));
+      assertThat(storesOf(target)).isEqualTo(content);
     }
   }
 

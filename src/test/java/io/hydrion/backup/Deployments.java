@@ -7,12 +7,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.RestoreTool;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
@@ -119,6 +121,38 @@ abstract class Deployments {
   /** The reply as text; in a cluster, that of the key's node. */
   static String call(Hydrion server, String command) {
     return String.valueOf(SafeEncoder.encodeObject(server.client().call(command.split(" "))));
+  }
+
+  static String inStore(Hydrion server, String store, String command) {
+    try (HydrionClient client = server.newClient()) {
+      client.call("SELECT", store);
+      return String.valueOf(CommandTest.run(client, command.split(" ")));
+    }
+  }
+
+  /** Creates a store of each kind, with keys in all slots; the last has most of them on disk. */
+  static void fillStores(Hydrion server) {
+    call(server, "STORE.CREATE brief TTL 1000");
+    call(server, "STORE.CREATE cold MAXMEMORY 200kb ENGINE disk");
+    for (int i = 0; i < 60; i++) {
+      inStore(server, "default", "SET k" + i + " " + i);
+      inStore(server, "brief", "SET k" + i + " brief" + i);
+      inStore(server, "brief", "PERSIST k" + i / 2);
+      inStore(server, "cold", "SETRANGE k" + i + " 30000 cold" + i);
+    }
+  }
+
+  /** All that {@link #fillStores} has written. */
+  static List<String> storesOf(Hydrion server) {
+    List<String> content = new ArrayList<>(List.of(call(server, "STORE.LIST")));
+    for (String store : List.of("default", "brief", "cold")) {
+      content.add(call(server, "STORE.INFO " + store).split("keys, ", -1)[0]);
+      for (int i = 0; i < 60; i++) {
+        content.add(inStore(server, store, "GETRANGE k" + i + " -7 -1"));
+        content.add(inStore(server, store, "PEXPIRETIME k" + i));
+      }
+    }
+    return content;
   }
 
   /** The reply or the error of just this server. */

@@ -283,6 +283,25 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  void storesOfACluster_areCopiedToAnother_andSoAreTheirChanges() throws Exception {
+    Hydrion source = cluster(2).getFirst();
+    fillStores(source);
+    Hydrion target = cluster(3).getLast();
+    Running running = follow(deployment(source.port()), target);
+    for (String store : List.of("gone", "again")) {
+      call(source, "STORE.CREATE " + store);
+      List.of("a", "b").forEach(key -> inStore(source, store, "SET " + key + " old"));
+      call(source, "STORE.DROP " + store);
+    }
+    call(source, "STORE.CREATE again");
+    call(source, "STORE.ALTER brief TTL 70");
+    List.of("a", "b").forEach(key -> inStore(source, "again", "APPEND " + key + " new"));
+    running.finish();
+    assertThat(storesOf(target)).isEqualTo(storesOf(source));
+    assertThat(inStore(target, "again", "MGET a b")).isEqualTo("[new, new]");
+  }
+
+  @Test
   void stores_areCopied_andSoAreTheirChanges() throws Exception {
     Hydrion source = server("store", "early ttl 100");
     Hydrion target = server();
