@@ -107,8 +107,14 @@ public final class NodeProblems {
           && topology.target(slot) instanceof Node target
           && hasLasted(since)) {
         found =
-            "has left slot %s open, on its way to %s. Unless a reshard is still running, close it with redis-cli --cluster fix."
-                .formatted(slot, target.info().address());
+            "has left slot %s open, on its way to %s. Unless a reshard is still running, close it with redis-cli --cluster fix.%s"
+                .formatted(
+                    slot,
+                    target.info().address(),
+                    context.keyspace().stores().isSingle()
+                        ? ""
+                        : " That moves only database 0: first SELECT each other one here, and"
+                            + " MIGRATE its keys.");
       }
     }
     return found;

@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.ClusterStoresTest.awaitOn;
+import static io.hydrion.cluster.ClusterStoresTest.on;
 import static io.hydrion.cluster.Runbook.meet;
 import static io.hydrion.cluster.Runbook.run;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
@@ -154,6 +156,37 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(replica, "CLUSTER INFO", "cluster_quorum_tolerance:1", "replicas_in_sync:1");
     awaitReply(replica, "GET a", "2");
     assertThat(directory.resolve("primary/set-aside")).doesNotExist();
+  }
+
+  @Test
+  void recovery_keepsTheStores_andAReturningNodeBringsNoDroppedOneBack() throws Exception {
+    List<String> names = startTwo();
+    Hydrion primary = servers.get(0);
+    Hydrion replica = servers.get(1);
+    form(primary, replica);
+    assertThat(
+            on(
+                primary,
+                "STORE.CREATE gone; STORE.CREATE cold MAXMEMORY 1 ENGINE disk POLICY noeviction"))
+        .isEqualTo("16; 17");
+    assertThat(on(primary, "SELECT gone; SET k 1; SELECT cold; SET k 2"))
+        .isEqualTo("OK; OK; OK; OK");
+    awaitOn(replica, "READONLY; SELECT cold; GET k", "OK; OK; 2");
+    assertThat(call(primary, "SAVE")).isEqualTo("OK");
+    primary.close();
+    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+
+    run(replica, "hydrion cluster recover");
+
+    awaitOn(replica, "SELECT gone; GET k; SELECT cold; GET k", "OK; 1; OK; 2");
+    assertThat(on(replica, "STORE.DROP gone; STORE.CREATE new; SELECT new; SET k 3"))
+        .isEqualTo("OK; 18; OK; OK");
+    primary = start(names.get(0), "127.0.0.1:1@" + replica.clusterPort());
+    assertFenced(primary, replica);
+    awaitOn(primary, "READONLY; SELECT cold; GET k; SELECT new; GET k", "OK; OK; 2; OK; 3");
+    for (Hydrion node : List.of(primary, replica)) {
+      assertThat(on(node, "STORE.LIST")).isEqualTo("[default, 0, cold, 17, new, 18]");
+    }
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.hydrion.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
@@ -11,6 +12,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.RealRedis;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -356,6 +358,33 @@ class ClusterStoresTest extends TwoNodes {
     assertThat(on(first, "SELECT s; " + migrate.formatted(16))).isEqualTo("OK; OK");
     assertThat(viaProxy(first, "SELECT s; GET b")).isEqualTo("OK; 1");
     assertThat(on(second, end + "; GET b; SELECT s; GET b")).isEqualTo("OK; 0; OK; 1");
+  }
+
+  @Test
+  void reshardOfRedisCli_stopsAtTheKeysOfAStore_whichStayReachable() throws Exception {
+    assumeTrue(RealRedis.isInstalled("redis-cli"));
+    assertThat(slot("{06S}")).isZero();
+    on(first, "STORE.CREATE s; SET {06S} 0; SELECT s; SET {06S} 1");
+    String reshard =
+        "reshard %s --cluster-slots 1 --cluster-from " + id(first) + " --cluster-to " + id(second);
+    for (String command : List.of(reshard, "fix %s")) {
+      assertThat(redisCli(command)).contains("still has keys of hash slot 0 in database 16");
+      for (Hydrion node : List.of(first, second)) {
+        assertThat(viaProxy(node, "GET {06S}; SELECT s; GET {06S}")).isEqualTo("0; OK; 1");
+      }
+    }
+    on(first, "SELECT s; MIGRATE 127.0.0.1 " + second.port() + " {06S} 16 60000");
+    redisCli("fix %s");
+    awaitOn(second, "GET {06S}; SELECT s; GET {06S}", "0; OK; 1");
+  }
+
+  private String redisCli(String command) throws Exception {
+    String cli = RealRedis.referenceFolder().resolve("bin/redis-cli").toString();
+    List<String> words = new ArrayList<>(List.of(cli, "--cluster-yes", "--cluster"));
+    words.addAll(List.of(command.formatted("127.0.0.1:" + first.port()).split(" ")));
+    Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
+    process.getOutputStream().close();
+    return new String(process.getInputStream().readAllBytes(), UTF_8);
   }
 
   @Test

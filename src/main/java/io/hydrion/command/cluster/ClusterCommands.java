@@ -30,7 +30,9 @@ import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -540,7 +542,7 @@ public final class ClusterCommands {
     }
   }
 
-  private static void assign(
+  private void assign(
       Cluster cluster, Request request, @Nullable BitSet slots, boolean adds, RespWriter out) {
     if (slots == null) {
       return;
@@ -552,8 +554,54 @@ public final class ClusterCommands {
             "ERR Slot " + slot + (adds ? " is already busy" : " is already unassigned"));
       }
     }
-    change(
-        cluster, request, out, new TopologyChange.Assign(slots, adds ? cluster.id() : null, true));
+    TopologyChange assign = new TopologyChange.Assign(slots, adds ? cluster.id() : null, true);
+    endMoves(cluster, request, out, slots, assign);
+  }
+
+  /**
+   * Makes a change that closes those of some slots that are open, unless the other node would be
+   * left with keys in a database other than 0. redis-cli --cluster fix does not see these.
+   */
+  private void endMoves(
+      Cluster cluster, Request request, RespWriter out, BitSet slots, TopologyChange change) {
+    TopologyView view = cluster.view();
+    Map<Integer, Node> others = new HashMap<>();
+    for (int slot : view.topology().moves().keySet()) {
+      if (slots.get(slot) && !request.keyspace().stores().isSingle()) {
+        Node owner = view.topology().owner(slot);
+        Node target = view.topology().target(slot);
+        boolean hasImported = view.isSelf(target) && hasKeys(request, slot);
+        Node other = view.isSelf(owner) ? target : hasImported ? owner : null;
+        if (other != null && !other.hasFailed()) {
+          others.put(slot, other);
+        }
+      }
+    }
+    Offload.replyOk(
+        request,
+        out,
+        () -> {
+          for (Map.Entry<Integer, Node> other : others.entrySet()) {
+            if (moves().refuseToLeaveKeys(other.getValue(), other.getKey()) instanceof String no) {
+              return no;
+            }
+          }
+          return cluster.change(change);
+        });
+  }
+
+  private static BitSet only(int slot) {
+    BitSet slots = new BitSet();
+    slots.set(slot);
+    return slots;
+  }
+
+  private static boolean hasKeys(Request request, int slot) {
+    Shard shard = request.keyspace().shardOfSlot(slot);
+    request.beginStep(shard.index());
+    boolean hasKeys = request.keyspace().slotSize(slot) > 0;
+    request.endStep(shard.index());
+    return hasKeys;
   }
 
   private static void flushSlots(Cluster cluster, Request request, RespWriter out) {
@@ -738,7 +786,7 @@ public final class ClusterCommands {
     }
     int slot = (int) request.longAt(2);
     if (request.is(3, "stable") && request.argc() == 4) {
-      change(cluster, request, out, new TopologyChange.Move(slot, null));
+      endMoves(cluster, request, out, only(slot), new TopologyChange.Move(slot, null));
     } else if (request.argc() == 5 && (request.is(3, "migrating") || request.is(3, "importing"))) {
       move(cluster, request, slot, out);
     } else if (request.argc() == 5 && request.is(3, "node")) {
@@ -780,10 +828,7 @@ public final class ClusterCommands {
   private void give(Cluster cluster, Request request, int slot, RespWriter out) {
     Node to = knownNode(cluster, request, 4);
     Node owner = cluster.view().topology().owner(slot);
-    Shard shard = request.keyspace().shardOfSlot(slot);
-    request.beginStep(shard.index());
-    boolean hasKeys = request.keyspace().slotSize(slot) > 0;
-    request.endStep(shard.index());
+    boolean hasKeys = hasKeys(request, slot);
     if (!to.isPrimary()) {
       out.error("ERR Target node is not a master");
     } else if (cluster.view().isSelf(owner) && !cluster.view().isSelf(to) && hasKeys) {
@@ -801,9 +846,7 @@ public final class ClusterCommands {
       Offload.replyOk(
           request, out, () -> cluster.confirmOwner(slot, to.id())); // it may still have keys
     } else {
-      BitSet slots = new BitSet();
-      slots.set(slot);
-      TopologyChange assign = new TopologyChange.Assign(slots, to.id(), true);
+      TopologyChange assign = new TopologyChange.Assign(only(slot), to.id(), true);
       // Tools move the keys of database 0, and then tell the new owner first.
       Node source =
           owner == null
