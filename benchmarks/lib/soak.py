@@ -178,8 +178,6 @@ def check_leaks(samples, maxmemory):
 
 def settled_digest(primary, replica):
     primary.call("CONFIG", "SET", "maxmemory", 0)
-    for store in ("warm", "cold"):  # reads push values to the disk, which would evict others
-        primary.call("STORE.ALTER", store, "MAXDISK", 0)
     time.sleep(SHORT_TTL_S + 1)
     for database in range(4):  # removes what has expired
         primary.call("SELECT", database)

@@ -177,8 +177,8 @@ public final class Engine implements AutoCloseable {
     executor.setDirectReclaim(reclaimer);
     transactions = new Transactions(context, executor);
     expiry = new ActiveExpiry(context, executor);
-    tiering = new Tiering(context, executor, eviction, expiry);
     tierDirectory = new TierDirectory(settings, disk, context.keyspace());
+    tiering = new Tiering(context, executor, eviction, expiry, tierDirectory);
     scripts = new Scripts(context, executor, eviction, cron);
     persistence = persistence(disk, runId);
     replication =

@@ -399,7 +399,7 @@ public final class Database implements AggregateValue.Owner {
         && !store.canHold(length)
         && !request.isReplaying()) { // as by SETRANGE
       store.count(NamedStore.Count.REJECTED_WRITES);
-      throw new CommandError(Errors.OUT_OF_MEMORY);
+      throw new CommandError(store.tooLarge());
     } else if (store != null
         && isNew
         && expireAt == Partition.NEVER) { // saves a copy of the record
@@ -816,6 +816,9 @@ public final class Database implements AggregateValue.Owner {
   private void written(Entry entry) {
     sample(entry, false, entry.exists());
     NamedStore store = stores.of(index);
+    if (store != null && !worker.isReplaying()) {
+      store.noteWrite();
+    }
     if (store != null && request.command() != CommandDefinition.NONE) {
       worker.storeRules().written(store, entry);
     }

@@ -336,8 +336,7 @@ public final class StoreRules {
                       StoreOptions.Compression.LZ4,
                       stores.policy(database),
                       worker.nowMillis(),
-                      true,
-                      false));
+                      true));
         }
       }
     }

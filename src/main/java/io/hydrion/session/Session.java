@@ -526,6 +526,11 @@ public final class Session implements LogTags.Source {
     return waiter != null;
   }
 
+  /** Whether its next command, which has not begun, waits for the disk tier. */
+  public boolean awaitsDisk() {
+    return hasWaitedForDisk && halt() == Halt.POSTPONED;
+  }
+
   /** Whether the client waits for background work. */
   public boolean isServedInBackground() {
     return backgroundThread != null;

@@ -1,12 +1,12 @@
 package io.hydrion.session;
 
-import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteKey;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -81,18 +81,22 @@ public final class Watches implements KeyListener {
     return keyspace.shardOfSlot(entry.slot()).partition(database);
   }
 
-  private static boolean isExpired(@Nullable Partition partition, Entry entry, long nowMillis) {
-    return partition != null
-        && partition.find(entry)
-        && entry.hasExpiry()
-        && entry.expireAt() <= nowMillis;
+  private enum State {
+    MISSING,
+    EXPIRED,
+    LIVE
   }
 
-  /** It does not read the disk, which could fail amid a flush: a transaction may abort in vain. */
-  private static boolean mayBeOnDisk(@Nullable Partition partition, Entry entry) {
-    return partition != null
-        && partition.cold() instanceof ColdKeys cold
-        && cold.mayBeAbsent(entry);
+  private static State stateOf(@Nullable Partition partition, Entry entry, long nowMillis) {
+    Entry found = partition == null ? null : partition.peek(entry);
+    if (found == null) {
+      return State.MISSING;
+    }
+    return found.expireAt() <= nowMillis ? State.EXPIRED : State.LIVE;
+  }
+
+  private static boolean isExpired(@Nullable Partition partition, Entry entry, long nowMillis) {
+    return stateOf(partition, entry, nowMillis) == State.EXPIRED;
   }
 
   private void point(Entry entry, DatabaseKey watched) {
@@ -197,20 +201,29 @@ public final class Watches implements KeyListener {
             (watched, watches) -> {
               if (watched.database() == database) {
                 point(entry, watched);
-                boolean was = before != null && before.findInMemory(entry);
-                boolean is = after != null && after.findInMemory(entry);
-                boolean live =
-                    (is && !isExpired(after, entry, nowMillis))
-                        || (!was && mayBeOnDisk(before, entry))
-                        || (!is && mayBeOnDisk(after, entry));
-                for (Watch watch : watches) {
-                  if (live || (was && !watch.expired)) {
-                    watch.session.watched().setDirty(true);
-                  } else {
-                    watch.expired = is;
-                  }
-                }
+                replaced(watches, before, after, entry, nowMillis);
               }
             });
+  }
+
+  private static void replaced(
+      List<Watch> watches,
+      @Nullable Partition before,
+      @Nullable Partition after,
+      Entry entry,
+      long nowMillis) {
+    try {
+      boolean was = stateOf(before, entry, nowMillis) != State.MISSING;
+      State is = stateOf(after, entry, nowMillis);
+      for (Watch watch : watches) {
+        if (is == State.LIVE || (was && !watch.expired)) {
+          watch.session.watched().setDirty(true);
+        } else {
+          watch.expired = is == State.EXPIRED;
+        }
+      }
+    } catch (TierException e) { // a flush must not fail half-way
+      watches.forEach(watch -> watch.session.watched().setDirty(true));
+    }
   }
 }

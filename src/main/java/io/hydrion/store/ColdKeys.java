@@ -14,6 +14,7 @@ import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import it.unimi.dsi.fastutil.longs.LongIterator;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -39,7 +40,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>What is on disk is always current, since a change deletes it. So a snapshot is the dirty
  * records and a snapshot of the disk. There a key is its stub followed by its body, or by nothing
- * if the body is so long that it has entries of its own.
+ * if the body is so long that it has entries of its own. Reads change only a key's access bits,
+ * which get a small entry of their own when it becomes absent again.
  */
 public final class ColdKeys {
   /** The longest body within its key's entry, and the length of a longer one's pieces. */
@@ -58,6 +60,7 @@ public final class ColdKeys {
   private static final int STRIPES = 1024;
   private static final int SAMPLES = 16;
   private static final int DEMOTED_PER_SAMPLE = 2;
+  private static final int COPIES_PER_STEP = 64;
 
   /** A large collection stays this long after its use: it may be changed step by step. */
   private static final long LARGE_STAYS_MILLIS = 1000;
@@ -85,12 +88,14 @@ public final class ColdKeys {
   private int absentFieldExpiring;
   private int absentNewer;
   private boolean hasDeadlines;
+  private volatile boolean hasAccessEntries;
 
   /** No absent key is due before this. */
   private long soonest = Partition.NEVER;
 
   private int onDisk;
   private long diskBytes;
+  private long copyBytes;
   private long loads;
 
   /** By hash: counts the writes to disk, so that a read without the lock can be validated. */
@@ -129,6 +134,11 @@ public final class ColdKeys {
   /** Their size, without the engine's garbage. */
   public long diskBytes() {
     return diskBytes;
+  }
+
+  /** The part of them that is in memory, too. */
+  long copyBytes() {
+    return copyBytes;
   }
 
   /** How many values have come back into memory. */
@@ -196,11 +206,29 @@ public final class ColdKeys {
   /** Makes a clean record dirty. */
   void beforeChange(Entry entry) {
     if (!isMoving && !clean.isEmpty()) {
-      int length = (int) clean.remove(entry.element());
+      int length = unmarkClean(entry.element(), entry.keyLength);
       if (length >= 0) {
         erase(entry, length, dueAt(entry));
       }
     }
+  }
+
+  /** Deletes the copies on disk of some clean records. */
+  void dropCopies() {
+    LongArrayList elements = new LongArrayList();
+    for (LongIterator all = clean.keySet().iterator();
+        all.hasNext() && elements.size() < COPIES_PER_STEP; ) {
+      elements.add(all.nextLong());
+    }
+    Entry entry = new Entry();
+    for (int i = 0; i < elements.size(); i++) {
+      partition.beforeChange(findClean(entry, elements.getLong(i)));
+    }
+  }
+
+  private Entry findClean(Entry entry, long element) {
+    partition.loadWithPosition(entry, (int) (clean.get(element) >>> 32), element);
+    return entry;
   }
 
   /** Runs what gives a key a new record. */
@@ -286,6 +314,9 @@ public final class ColdKeys {
     if (hasDeadlines && dueAt != Partition.NEVER) {
       disk.delete(key.deadline(dueAt));
     }
+    if (hasAccessEntries) {
+      disk.delete(key.access());
+    }
     count(entry, bodyLength, -1);
   }
 
@@ -298,7 +329,11 @@ public final class ColdKeys {
   private void count(Entry entry, int bodyLength, int sign) {
     versions[entry.hash & STRIPES - 1]++;
     onDisk += sign;
-    diskBytes += sign * ((long) ENTRY_BYTES + entry.keyLength + bodyLength);
+    diskBytes += sign * entryBytes(entry.keyLength, bodyLength);
+  }
+
+  private static long entryBytes(int keyLength, int bodyLength) {
+    return (long) ENTRY_BYTES + keyLength + bodyLength;
   }
 
   /** Counts that a key, which a stub stands for, becomes absent (1) or stops being so (-1). */
@@ -327,8 +362,7 @@ public final class ColdKeys {
       Compression compression,
       EvictionPolicy policy,
       long nowMillis,
-      boolean takesLarge,
-      boolean savesBits) {}
+      boolean takesLarge) {}
 
   /** Notes that a command uses a record. */
   public void used(Entry entry, long nowMillis) {
@@ -368,9 +402,7 @@ public final class ColdKeys {
   boolean demoteSome(Demotion how) {
     Entry entry = new Entry();
     if (disk.writeFailure() != null && !clean.isEmpty()) { // reads must not fill the memory
-      long element = clean.keySet().iterator().nextLong();
-      int slot = (int) (clean.get(element) >>> 32);
-      return partition.findAgain(entry, slot, element) && demote(entry, how);
+      return demote(findClean(entry, clean.keySet().iterator().nextLong()), how);
     }
     SampledKey key = new SampledKey(entry);
     List<Candidate> sample = new ArrayList<>();
@@ -422,15 +454,14 @@ public final class ColdKeys {
         || (isLarge && (isInUse || !how.takesLarge))) {
       return false;
     }
-    if (how.savesBits && bytes < PIECE && disk.writeFailure() == null) {
-      partition.beforeChange(entry);
-    }
     try {
       if (bodyLength(entry) < 0) {
         if (bytes > PIECE && !entry.isString() && !Heap.hasReserveFor(3 * bytes)) {
           return false;
         }
         write(entry, how.compression);
+      } else if (how.engine == Engine.DISK && disk.writeFailure() == null) {
+        writeAccess(entry);
       }
       leave(entry, how.engine);
       return true;
@@ -461,6 +492,28 @@ public final class ColdKeys {
 
   private void markClean(Entry entry, int bodyLength) {
     clean.put(entry.element(), (long) entry.slot << 32 | bodyLength);
+    copyBytes += entryBytes(entry.keyLength, bodyLength);
+  }
+
+  /** Returns the length of the record's body on disk; -1 if it was not clean. */
+  private int unmarkClean(long element, int keyLength) {
+    int bodyLength = (int) clean.remove(element);
+    copyBytes -= bodyLength < 0 ? 0 : entryBytes(keyLength, bodyLength);
+    return bodyLength;
+  }
+
+  private void writeAccess(Entry entry) {
+    byte[] bits = new byte[Integer.BYTES];
+    Bytes.putInt(bits, 0, entry.access());
+    hasAccessEntries = true;
+    versions[entry.hash & STRIPES - 1]++;
+    disk.put(keyOf(entry).access(), bits, Bytes.EMPTY, 0, 0);
+  }
+
+  /** The access bits of an absent key, given its stub from disk. Needs no lock. */
+  private int readAccess(Entry stub) {
+    byte[] bits = hasAccessEntries ? disk.current().get(keyOf(stub).access()) : null;
+    return bits == null ? stub.access() : Bytes.getInt(bits, 0);
   }
 
   /** Takes the value of a record that is not dirty out of memory. */
@@ -483,7 +536,7 @@ public final class ColdKeys {
         partition.delete(entry);
         countAbsent(stub, 1);
       }
-      clean.remove(element);
+      int unused = unmarkClean(element, stub.keyLength);
     } finally {
       isMoving = false;
     }
@@ -494,6 +547,11 @@ public final class ColdKeys {
   /** Whether a key that is not in memory may be absent; it reads nothing. */
   public boolean mayBeAbsent(Entry entry) {
     return absent(entry.slot) > 0 && filter.mayContain(keyOf(entry).digest());
+  }
+
+  /** The stub of a key that is not in memory, which it stays; null if it is not absent. */
+  @Nullable Entry readAbsent(Entry entry) {
+    return mayBeAbsent(entry) ? read(disk.current(), entry) : null;
   }
 
   /** The stub at the start of an entry on disk. */
@@ -547,9 +605,9 @@ public final class ColdKeys {
 
   /** Gives a key that is not in memory a stub, if it is absent. */
   boolean find(Entry entry) {
-    Entry stub = mayBeAbsent(entry) ? read(disk.current(), entry) : null;
+    Entry stub = readAbsent(entry);
     if (stub != null) {
-      install(entry, stub, partition, stub);
+      install(entry, stub, readAccess(stub), partition, stub);
     }
     return stub != null;
   }
@@ -561,14 +619,14 @@ public final class ColdKeys {
    */
   public long load(Entry entry) {
     long before = partition.memory();
-    open(entry, (from, record) -> install(entry, entry, from, record));
+    open(entry, (from, record) -> install(entry, entry, entry.access(), from, record));
     return partition.memory() - before;
   }
 
-  /** Stores what has been read, for a key that is absent or a stub. */
-  private void install(Entry entry, Entry stub, Partition from, Entry record) {
+  /** Stores what has been read, for a key that is a stub, or absent with these access bits. */
+  private void install(Entry entry, Entry stub, int bits, Partition from, Entry record) {
     boolean wasAbsent = !entry.exists();
-    int access = wasAbsent ? stub.access() : entry.access();
+    int access = wasAbsent ? bits : entry.access();
     int length = ColdRecord.bodyLength(stub);
     isMoving = true;
     try {
@@ -621,6 +679,7 @@ public final class ColdKeys {
     if (stub == null) {
       return 0;
     }
+    int bits = readAccess(stub);
     long[] taken = {0};
     BiConsumer<Partition, Entry> installer =
         (from, record) -> {
@@ -630,7 +689,7 @@ public final class ColdKeys {
                 && versions[stripe] == version
                 && needsRead(entry, withValue)) {
               long before = partition.memory();
-              install(entry, stub, from, record);
+              install(entry, stub, bits, from, record);
               taken[0] = partition.memory() - before;
             }
           } finally {
@@ -691,7 +750,8 @@ public final class ColdKeys {
     List<Entry> stubs = new ArrayList<>();
     int slot = shard.firstSlot() + random.nextInt(shard.slots());
     byte[] middle = TierKey.start(id, slot, random.nextLong(TierKey.ORDERS));
-    Predicate<Entry> collector = stub -> stubs.add(stub) && stubs.size() < count;
+    Predicate<Entry> collector =
+        stub -> stubs.add(ColdRecord.withAccess(stub, readAccess(stub))) && stubs.size() < count;
     scan(disk.current(), middle, end(), collector);
     if (stubs.size() < count) {
       scan(disk.current(), TierKey.start(id, 0, 0), middle, collector);
@@ -807,6 +867,7 @@ public final class ColdKeys {
   /** Counts all keys that an earlier run has left on disk as absent. */
   void reopen() {
     hasDeadlines = true;
+    hasAccessEntries = true;
     scan(
         disk.current(),
         TierKey.start(id, 0, 0),

@@ -137,6 +137,13 @@ public final class ColdRecord {
     return stub;
   }
 
+  /** A copy of a stub with other access bits. */
+  static Entry withAccess(Entry stub, int access) {
+    Entry copy = copy(stub, Encoding.COLD, stub.chunk, stub.valueOffset, stub.valueLength);
+    copy.setAccess(access);
+    return copy;
+  }
+
   static int bodyLength(Entry stub) {
     return Bytes.getInt(stub.chunk, stub.valueOffset);
   }

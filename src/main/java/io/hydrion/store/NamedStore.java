@@ -10,6 +10,7 @@ import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ToLongFunction;
 import org.apache.logging.log4j.LogManager;
@@ -27,6 +28,13 @@ public final class NamedStore implements EvictionPolicy.Store {
     REJECTED_WRITES
   }
 
+  /** How far room has been made for the latest writes. */
+  private enum Writes {
+    NEW,
+    SETTLING,
+    SETTLED
+  }
+
   private static final Logger LOG = LogManager.getLogger(NamedStore.class);
 
   private static final int FUTILE_DRAWS_MAX = 32;
@@ -39,6 +47,11 @@ public final class NamedStore implements EvictionPolicy.Store {
 
   /** Whether no value could leave its memory at the last attempt. */
   private volatile boolean isStuck;
+
+  /** False after a restart in place, until the values that the stop has moved to disk are back. */
+  private volatile boolean hasFilledMemory;
+
+  private final AtomicReference<Writes> writes = new AtomicReference<>(Writes.SETTLED);
 
   private volatile int database;
   private volatile StoreDefinition definition = StoreDefinition.DEFAULT;
@@ -193,11 +206,17 @@ public final class NamedStore implements EvictionPolicy.Store {
     return !isLimited() || bytes <= options.maxmemory();
   }
 
+  /** The error for a value that it cannot hold. */
+  public String tooLarge() {
+    return "OOM the value is larger than the %s of the store '%s'"
+        .formatted(isTiered() ? "MAXDISK" : "MAXMEMORY", definition.name());
+  }
+
   /** Whether it has twice a limit, which ends even the writes of a transaction or script. */
   public boolean isOverrun() {
     return isLimited()
         && ((memory() / 2 > options().maxmemory() && !hasValuesToDemote())
-            || (isTiered() && !canHold(sumCold(ColdKeys::diskBytes) / 2)));
+            || (isTiered() && !canHold(neededDisk() / 2)));
   }
 
   /** Whether it has twice its memory, and cannot make room. */
@@ -232,9 +251,67 @@ public final class NamedStore implements EvictionPolicy.Store {
     return memory() > limit + limit / 64;
   }
 
+  /** Whether MAXDISK is too little for the values that memory does not hold. */
   public boolean isOverDisk() {
     long limit = options().maxdisk();
-    return limit > 0 && sumCold(ColdKeys::diskBytes) > limit;
+    return limit > 0 && neededDisk() > limit;
+  }
+
+  private long neededDisk() {
+    long freeMemory = hasFilledMemory ? 0 : Math.max(0, memoryTarget() - memory());
+    return sumCold(cold -> cold.diskBytes() - cold.copyBytes()) - freeMemory;
+  }
+
+  /** Down to what background work moves values to disk, so that event loops have room to spare. */
+  public long memoryTarget() {
+    long limit = options().maxmemory();
+    return limit - limit / 64;
+  }
+
+  /** Notes a write, or new options. What these add may cost other keys; what reads move may not. */
+  public void noteWrite() {
+    if (writes.get() != Writes.NEW) {
+      writes.set(Writes.NEW);
+    }
+  }
+
+  void noteNewOptions() {
+    hasFilledMemory = true;
+    noteWrite();
+  }
+
+  /** Whether it may be full because of writes, and not only because values have changed places. */
+  public boolean mayEvictInBackground() {
+    return !isTiered() || writes.get() != Writes.SETTLED;
+  }
+
+  /** Runs what makes room, and then forgets the writes that had happened before, if it has. */
+  public void settleWrites(Runnable makingRoom) {
+    writes.compareAndSet(Writes.NEW, Writes.SETTLING);
+    makingRoom.run();
+    if (!isFull()) {
+      writes.compareAndSet(Writes.SETTLING, Writes.SETTLED);
+    }
+  }
+
+  /** Deletes copies on disk of values in memory, while it is over MAXDISK. No lock is held. */
+  public void dropCopies() {
+    long limit = options().maxdisk();
+    while (limit > 0 && sumCold(ColdKeys::diskBytes) > limit && tierFailure() == null) {
+      Partition partition =
+          drawPartition(each -> each.cold() instanceof ColdKeys cold ? cold.copyBytes() : 0);
+      if (partition == null || !(partition.cold() instanceof ColdKeys cold)) {
+        return;
+      }
+      partition.shard().lock();
+      try {
+        if (!partition.isDropped()) {
+          cold.dropCopies();
+        }
+      } finally {
+        partition.shard().unlock();
+      }
+    }
   }
 
   /** Whether some of its keys are only on disk. */
@@ -278,13 +355,8 @@ public final class NamedStore implements EvictionPolicy.Store {
     if (owed <= 0 || !isTiered()) {
       return 0;
     }
-    StoreOptions options = options();
-    // Keys that are only on disk are evicted by the bits that they have there.
-    boolean savesBits =
-        options.engine() == StoreOptions.Engine.DISK
-            && options.maxdisk() > 0
-            && sumCold(ColdKeys::diskBytes) > options.maxdisk() / 4 * 3;
-    ColdKeys.Demotion how = demotion(nowMillis, takesLarge, savesBits);
+    hasFilledMemory = true;
+    ColdKeys.Demotion how = demotion(nowMillis, takesLarge);
     try {
       Stores.Tier tier = keyspace.stores().openTier();
       for (int futile = 0; freed < owed && futile < FUTILE_DRAWS_MAX; ) {
@@ -321,11 +393,11 @@ public final class NamedStore implements EvictionPolicy.Store {
     }
   }
 
-  private ColdKeys.Demotion demotion(long nowMillis, boolean takesLarge, boolean savesBits) {
+  private ColdKeys.Demotion demotion(long nowMillis, boolean takesLarge) {
     StoreOptions options = options();
     EvictionPolicy by = keyspace.stores().policy(database);
     return new ColdKeys.Demotion(
-        options.engine(), options.compression(), by, nowMillis, takesLarge, savesBits);
+        options.engine(), options.compression(), by, nowMillis, takesLarge);
   }
 
   /** Moves all its values to disk; true if none is left. All locks are held. */
@@ -333,7 +405,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     boolean isDone = true;
     for (int i = 0; i < keyspace.shardCount(); i++) {
       if (keyspace.shard(i).partition(database) instanceof Partition partition) {
-        isDone &= keyspace.stores().demoteAll(partition, demotion(Long.MAX_VALUE, true, false));
+        isDone &= keyspace.stores().demoteAll(partition, demotion(Long.MAX_VALUE, true));
       }
     }
     return isDone;

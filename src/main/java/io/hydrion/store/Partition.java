@@ -365,6 +365,14 @@ public final class Partition {
     return findInMemory(entry) || (cold instanceof ColdKeys disk && disk.find(entry));
   }
 
+  /** The record or stub of an entry's key, only to look at; null if there is none. */
+  public @Nullable Entry peek(Entry entry) {
+    if (findInMemory(entry)) {
+      return entry;
+    }
+    return cold instanceof ColdKeys disk ? disk.readAbsent(entry) : null;
+  }
+
   /** As {@link #find}, without the keys that are only on disk. */
   public boolean findInMemory(Entry entry) {
     assert shard.isHeld();

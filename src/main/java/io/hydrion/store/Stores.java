@@ -240,11 +240,17 @@ public final class Stores {
 
   /** As {@link #alter}, but it creates the store if there is none. */
   public NamedStore put(StoreDefinition next, boolean isNew) {
-    if (isNew) {
-      requireEmptyIfPersistenceChanges(next.number(), next.options());
-      requireRoomWithoutDisk(next);
+    if (!isNew) {
+      return define(next, false);
     }
-    return define(next, false);
+    requireEmptyIfPersistenceChanges(next.number(), next.options());
+    requireRoomWithoutDisk(next);
+    boolean isChange = exists(next.number()) && !options(next.number()).equals(next.options());
+    NamedStore store = define(next, false);
+    if (isChange) {
+      store.noteNewOptions();
+    }
+    return store;
   }
 
   /** Reads would otherwise evict keys, one by one, or take the store beyond its limit. */

@@ -154,6 +154,7 @@ final class SlotImport {
     Keyspace keyspace = server.context().keyspace();
     for (NamedStore store : keyspace.stores().all()) {
       int database = store.database();
+      store.noteWrite();
       if (!store.isWithinLimit()
           && slots.stream().anyMatch(slot -> keyspace.slotSize(database, slot) > 0)
           && !server.eviction().makeRoom(worker, database, 0)) {

@@ -124,7 +124,8 @@ final class CommandPreconditions {
       return null;
     }
     if (!makeRoom(session, worker, request)) {
-      return reject(session, worker, command, eviction.refusal(session.nextDatabase()));
+      return reject(
+          session, worker, command, eviction.refusal(session.nextDatabase(), request.byteCount()));
     }
     error = writeError(request);
     if (error != null) {

@@ -126,7 +126,9 @@ public final class Dispatcher {
       }
     } finally {
       LogTags.swap(outer);
-      if (worker.request().session() == session && session.lastCommand() != worker.running()) {
+      if (worker.request().session() == session
+          && session.lastCommand() != worker.running()
+          && !session.awaitsDisk()) {
         session.setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {

@@ -197,7 +197,7 @@ public final class Eviction {
     shrinking.set(false);
     boolean unused = makeRoom(shrinker);
     for (NamedStore store : stores.all()) {
-      unused = makeRoomIn(shrinker, store, 0);
+      unused = store.mayEvictInBackground() && makeRoomIn(shrinker, store, 0);
     }
     shrinker.forgetValues();
     Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
@@ -240,9 +240,12 @@ public final class Eviction {
         && (evict(worker, store.ownPolicy(), 2 * addedBytes, isNeeded) || !isNeeded.getAsBoolean());
   }
 
-  /** The error for a write into a database for which there is no room. */
-  public String refusal(int database) {
+  /** The error for a write of about this size into a database for which there is no room. */
+  public String refusal(int database, long bytes) {
     NamedStore store = stores.of(database);
+    if (store != null && !store.canHold(bytes)) {
+      return store.tooLarge();
+    }
     return store != null && store.refusal() instanceof String error ? error : Errors.OUT_OF_MEMORY;
   }
 

@@ -63,7 +63,10 @@ public final class TierDirectory implements AutoCloseable {
   private static final int CHECKPOINT_MAX = 4 << 20;
 
   /** To be raised when records, bodies or hashes change their form. */
-  private static final int FORMAT = 1;
+  private static final int FORMAT = 2;
+
+  /** Each takes tier-memory, and a disk that breaks so many engines will break the next. */
+  private static final int OVERLAYS_MAX = 3;
 
   private final Settings settings;
   private final Disk disk;
@@ -76,6 +79,7 @@ public final class TierDirectory implements AutoCloseable {
   private @Nullable Path directory;
   private @Nullable Closeable lock;
   private Stores.@Nullable Tier tier;
+  private int overlays;
   private boolean isClosed;
 
   public TierDirectory(Settings settings, Disk disk, Keyspace keyspace) {
@@ -155,16 +159,17 @@ public final class TierDirectory implements AutoCloseable {
   private Path lockDirectory() throws IOException {
     Path root = directory;
     if (root == null) {
-      root =
-          isTemporary
-              ? Files.createTempDirectory("hydrion-tier")
-              : Files.createDirectories(path(settings));
+      root = isTemporary ? Files.createTempDirectory("hydrion-tier") : path(settings);
       if (!Files.exists(root.resolve(LOCK)) && Files.exists(root.resolve(DATA))) {
         throw new IOException(root + " has files that are not the tier's");
       }
-      lock = new FileDisk().lock(root.resolve(LOCK));
-      directory = root;
+    } else if (Files.exists(root.resolve(LOCK))) {
+      return root;
+    } else if (lock != null) { // somebody has deleted it
+      lock.close();
     }
+    lock = new FileDisk().lock(Files.createDirectories(root).resolve(LOCK));
+    directory = root;
     return root;
   }
 
@@ -172,7 +177,7 @@ public final class TierDirectory implements AutoCloseable {
     Path data = Files.createDirectories(root.resolve(DATA));
     StorageEngine engine = provider().open(data, settings.get(TIER_MEMORY));
     var keys = disk instanceof EncryptedDisk encrypted ? encrypted.keys() : null;
-    tier = new Stores.Tier(new DiskTier(engine, data, keys), new RdbSerializer(keyspace, settings));
+    tier = new Stores.Tier(new DiskTier(engine, data, keys), new RdbSerializer(keyspace));
     return tier;
   }
 
@@ -188,6 +193,22 @@ public final class TierDirectory implements AutoCloseable {
       return open(root);
     } catch (IOException e) {
       throw new TierException("cannot be opened: " + OsErrors.textWithFile(e), e);
+    }
+  }
+
+  /** Goes on in new files if the engine will never take a write again. */
+  synchronized void overlayIfBroken() {
+    Stores.Tier open = tier;
+    if (open != null && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
+      try {
+        Path files = lockDirectory().resolve(DATA).resolve("overlay-" + (overlays + 1));
+        DiskTier.deleteTree(files);
+        open.disk()
+            .overlay(provider().open(Files.createDirectories(files), settings.get(TIER_MEMORY)));
+        overlays++;
+      } catch (IOException e) {
+        throw new TierException("cannot go on in new files: " + OsErrors.textWithFile(e), e);
+      }
     }
   }
 

@@ -68,6 +68,7 @@ public final class Tiering implements AutoCloseable {
   private final CommandExecutor executor;
   private final Eviction eviction;
   private final ActiveExpiry expiry;
+  private final TierDirectory directory;
   private final Keyspace keyspace;
   private final Stores stores;
   private final LogThrottle warnings;
@@ -93,7 +94,12 @@ public final class Tiering implements AutoCloseable {
   private long liveBytesMax;
 
   public Tiering(
-      ServerContext context, CommandExecutor executor, Eviction eviction, ActiveExpiry expiry) {
+      ServerContext context,
+      CommandExecutor executor,
+      Eviction eviction,
+      ActiveExpiry expiry,
+      TierDirectory directory) {
+    this.directory = directory;
     this.expiry = expiry;
     this.context = context;
     this.executor = executor;
@@ -164,8 +170,7 @@ public final class Tiering implements AutoCloseable {
 
   /** Moves values to disk, at its pace, until event loops have some room to spare. */
   private void makeRoom(NamedStore store) {
-    long limit = store.options().maxmemory();
-    long target = limit - limit / 64;
+    long target = store.memoryTarget();
     // Only what is too much now: others may add more as fast as this takes it away.
     for (long owed = store.memory() - target; owed > 0 && !threads.isShutdown(); ) {
       DiskTier disk = stores.openTier().disk();
@@ -230,6 +235,7 @@ public final class Tiering implements AutoCloseable {
 
   private boolean mayEvict(NamedStore store) {
     return store.isOverDisk()
+        && store.mayEvictInBackground()
         && stores.of(store.database()) == store
         && stores.policy(store.database()).scope() != EvictionPolicy.Scope.NONE
         && context.flags().expiresKeys()
@@ -253,10 +259,11 @@ public final class Tiering implements AutoCloseable {
 
   private void tick() {
     DiskTier disk = stores.openTier().disk();
-    disk.catchUp();
+    attempt(directory::overlayIfBroken, disk::catchUp);
     for (NamedStore store : stores.all()) {
       if (store.isTiered()) {
-        attempt(() -> makeRoom(store), () -> {});
+        attempt(() -> store.settleWrites(() -> makeRoom(store)), () -> {});
+        store.dropCopies();
       }
     }
     for (int i = 0; i < EXPIRY_ROUNDS_MAX && !threads.isShutdown() && !expire(); i++) {

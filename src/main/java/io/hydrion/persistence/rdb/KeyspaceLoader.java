@@ -193,6 +193,7 @@ public final class KeyspaceLoader
     }
     if (expiry <= nowMillis || keyspace.stores().isReopened(firstDatabase + inDatabase)) {
       expired += expiry <= nowMillis ? 1 : 0;
+      loaded += expiry <= nowMillis ? 0 : 1; // the disk tier has it
       isWanted = false;
       return IgnoredValue.INSTANCE;
     }

@@ -1,22 +1,23 @@
 package io.hydrion.persistence.rdb;
 
-import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
-import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
-
 import io.hydrion.config.Config;
-import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
+import io.hydrion.util.Bytes;
 import java.util.Arrays;
-import java.util.List;
 import java.util.function.BiConsumer;
 
-/** Serializes large collections and objects for the disk tier, as DUMP does. Thread-safe. */
+/**
+ * Serializes large collections and objects for the disk tier: the length of a value in RDB (4
+ * bytes), and that value. A stream's entries follow it, in the blocks that they have in memory:
+ * where these end decides what XTRIM ~ deletes. Thread-safe.
+ */
 public final class RdbSerializer implements ColdRecord.Serializer {
   private final Keyspace keyspace;
 
@@ -30,17 +31,24 @@ public final class RdbSerializer implements ColdRecord.Serializer {
               .set("zset-max-listpack-entries", "0")
               .build());
 
-  public RdbSerializer(Keyspace keyspace, Settings settings) {
+  public RdbSerializer(Keyspace keyspace) {
     this.keyspace = keyspace;
-    for (Directive<?> limit : List.of(STREAM_NODE_MAX_BYTES, STREAM_NODE_MAX_ENTRIES)) {
-      settings.addListener(() -> neverPacked.set(limit.name(), settings.text(limit)), limit);
-    }
   }
 
   @Override
   public byte[] write(Partition partition, Entry entry) {
     RdbOutput out = new RdbOutput(false);
-    new RdbWriter(out, true).writeValue(partition, entry);
+    out.bytes(new byte[Integer.BYTES], 0, Integer.BYTES);
+    int end;
+    if (partition.valueOf(entry) instanceof StreamValue stream) {
+      new RdbStreamWriter(out).writeWithoutEntries(stream);
+      end = out.size();
+      stream.exportBlocks(block -> out.bytes(block, 0, block.length));
+    } else {
+      new RdbWriter(out).writeValue(partition, entry);
+      end = out.size();
+    }
+    Bytes.putInt(out.array(), 0, end - Integer.BYTES);
     return Arrays.copyOf(out.array(), out.size());
   }
 
@@ -48,7 +56,11 @@ public final class RdbSerializer implements ColdRecord.Serializer {
   public void read(byte[] bytes, BiConsumer<Partition, Entry> to) {
     try (ValueDraft draft = new ValueDraft(neverPacked, keyspace)) {
       ValueBuilder builder = new ValueBuilder(draft, draft.partition(), draft.entry());
-      new RdbReader(bytes, 0, bytes.length, RdbWriter.VERSION_OF_ARRAYS, builder).readValue();
+      int at = Integer.BYTES + Bytes.getInt(bytes, 0);
+      new RdbReader(bytes, Integer.BYTES, at, RdbWriter.VERSION_OF_ARRAYS, builder).readValue();
+      while (at < bytes.length) {
+        at = builder.streamBlock(bytes, at);
+      }
       to.accept(draft.partition(), draft.entry());
     }
   }

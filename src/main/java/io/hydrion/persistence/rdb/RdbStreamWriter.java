@@ -48,8 +48,19 @@ final class RdbStreamWriter {
    * @param asNew whether as Redis 8.8 does
    */
   void write(StreamValue stream, boolean asNew) {
-    hasAll = asNew;
     entries(stream);
+    rest(stream, asNew);
+  }
+
+  /** Writes a type and a value that has all of a stream but its entries. */
+  void writeWithoutEntries(StreamValue stream) {
+    out.u8(RdbType.STREAM_LISTPACKS_5); // older ones lack when a consumer was last active
+    out.length(0);
+    rest(stream, true);
+  }
+
+  private void rest(StreamValue stream, boolean asNew) {
+    hasAll = asNew;
     out.length(stream.size());
     out.length(stream.lastMs());
     out.length(stream.lastSeq());

@@ -50,16 +50,8 @@ public final class RdbWriter {
   /** The entry whose key goes between type and value; null: none. */
   private @Nullable Entry named;
 
-  /** Whether only this server will read it: older formats lack when a consumer was last active. */
-  private final boolean isForItself;
-
   public RdbWriter(RdbOutput out) {
-    this(out, false);
-  }
-
-  RdbWriter(RdbOutput out, boolean isForItself) {
     this.out = out;
-    this.isForItself = isForItself;
   }
 
   /** The RDB version that a reader of everything written so far must support. */
@@ -104,7 +96,7 @@ public final class RdbWriter {
       case LIST -> list((ListValue) value);
       case SORTED_SET -> sortedSet((SortedSetValue) value);
       case STREAM -> {
-        boolean isNewer = isForItself || ((StreamValue) value).isNewer();
+        boolean isNewer = ((StreamValue) value).isNewer();
         begin(isNewer ? RdbType.STREAM_LISTPACKS_5 : RdbType.STREAM_LISTPACKS_2);
         if (isNewer) {
           version = VERSION_OF_ARRAYS;

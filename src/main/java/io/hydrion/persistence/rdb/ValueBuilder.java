@@ -164,6 +164,11 @@ public final class ValueBuilder implements ValueSink {
     stream.append(ms, seq, words, 0, count);
   }
 
+  /** See {@link StreamValue#importBlock}. */
+  int streamBlock(byte[] a, int at) {
+    return stream.importBlock(a, at);
+  }
+
   @Override
   public void stream(StreamState state) {
     if (state.length() == 0) {

@@ -211,7 +211,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private void closeWhenAnswered(ChannelHandlerContext ctx, long begunBefore) {
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
-    Session.Halt halt = current == null ? Session.Halt.NONE : current.session().halt();
+    Session.Halt halt =
+        current == null || current.session().awaitsDisk()
+            ? Session.Halt.NONE
+            : current.session().halt();
     if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
       ctx.close();
     } else if (isIdle && begun == begunBefore) {

@@ -231,7 +231,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private void closeIfEnded() {
     if (ended && !unfinished) {
       flush();
-      if (!isHeld() && !isExpecting() && !awaitsOtherNode()) {
+      if (!isHeld() && !isExpecting() && !awaitsOtherNode() && !session.awaitsDisk()) {
         channel.close();
       }
     }

@@ -13,6 +13,8 @@ import io.hydrion.store.index.IdTree;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Varint;
+import java.util.Arrays;
+import java.util.function.Consumer;
 
 /** The entries of a stream in their blocks, and the statistics about them in the stream's root. */
 public final class StreamBlocks {
@@ -246,10 +248,17 @@ public final class StreamBlocks {
     byte[] a = overflow.chunk(block);
     int at = overflow.offset(block);
     a[entry] |= StreamBlock.GONE;
+    overflow.wipe(block, fieldsAt(a, entry) - at, fieldsEnd(a, entry) - at);
+  }
+
+  private static int fieldsAt(byte[] a, int entry) {
     int id = idAt(a, entry);
     int seq = id + StreamBlock.wideSize(StreamBlock.getWide(a, id));
-    int fields = seq + StreamBlock.wideSize(StreamBlock.getWide(a, seq));
-    overflow.wipe(block, fields - at, id + (int) Varint.get(a, entry + 1) - at);
+    return seq + StreamBlock.wideSize(StreamBlock.getWide(a, seq));
+  }
+
+  private static int fieldsEnd(byte[] a, int entry) {
+    return idAt(a, entry) + (int) Varint.get(a, entry + 1);
   }
 
   /** Frees the block at the tree's cursor. */
@@ -458,13 +467,35 @@ public final class StreamBlocks {
     }
     StreamBlocks copy = new StreamBlocks(to);
     for (boolean more = tree.first(); more; more = tree.next()) {
-      copy.addCopy(overflow, address(tree));
+      copy.addCopy(overflow.chunk(address(tree)), overflow.offset(address(tree)));
     }
   }
 
-  private void addCopy(OverflowBlocks from, int block) {
-    byte[] a = from.chunk(block);
-    int at = from.offset(block);
+  /** See {@link StreamValue#exportBlocks}. */
+  void export(Consumer<byte[]> to) {
+    for (boolean more = tree.first(); more; more = tree.next()) {
+      byte[] a = overflow.chunk(address(tree));
+      int at = overflow.offset(address(tree));
+      byte[] block = Bytes.copy(a, at, Bytes.getInt(a, at + StreamBlock.USED));
+      for (int i = Bytes.getInt(block, StreamBlock.START);
+          i < block.length;
+          i = StreamBlock.behind(block, i)) {
+        if ((block[i] & StreamBlock.GONE) != 0) {
+          Arrays.fill(block, fieldsAt(block, i), fieldsEnd(block, i), (byte) 0);
+        }
+      }
+      to.accept(block);
+    }
+  }
+
+  /** See {@link StreamValue#importBlock}. */
+  int importBlock(byte[] a, int at) {
+    addCopy(a, at);
+    overflow.putLong(LENGTH, length() + StreamBlock.liveCount(a, at));
+    return at + Bytes.getInt(a, at + StreamBlock.USED);
+  }
+
+  private void addCopy(byte[] a, int at) {
     int used = Bytes.getInt(a, at + StreamBlock.USED);
     int size = Arena.blockBytes(used);
     int copy = overflow.allocate(size);
@@ -475,7 +506,7 @@ public final class StreamBlocks {
       throw full;
     }
     byte[] to = overflow.chunk(copy);
-    System.arraycopy(from.chunk(block), at, to, overflow.offset(copy), used);
+    System.arraycopy(a, at, to, overflow.offset(copy), used);
     Bytes.putInt(to, overflow.offset(copy) + StreamBlock.BYTES, size);
     overflow.putInt(LAST_BLOCK, copy);
   }

@@ -9,6 +9,7 @@ import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.NameTable;
 import io.hydrion.util.ByteRanges;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -373,6 +374,20 @@ public final class StreamValue extends AggregateValue {
   }
 
   // ---- all of a stream
+
+  /** Passes copies of its blocks to a consumer, in order. Deleted entries keep only their IDs. */
+  public void exportBlocks(Consumer<byte[]> to) {
+    blocks.export(to);
+  }
+
+  /**
+   * Appends a block from {@link #exportBlocks}, which is not checked, and returns where it ends.
+   * The stream's IDs stay as they are.
+   */
+  public int importBlock(byte[] a, int at) {
+    settle();
+    return blocks.importBlock(a, at);
+  }
 
   @Override
   public void copyTo(OverflowBlocks to) {

@@ -49,7 +49,7 @@ public final class DiskTier {
 
   private static final long RESERVE_MAX = 4L << 30;
 
-  private final StorageEngine engine;
+  private volatile StorageEngine engine;
   private final Path directory;
   private final FileStore volume;
   private final @Nullable EncryptionKeys keys;
@@ -62,7 +62,7 @@ public final class DiskTier {
   /** The same for the keys of partitions, which nobody reads any more. */
   private final Set<Long> droppedIds = ConcurrentHashMap.newKeySet();
 
-  private final View current;
+  private volatile View current;
   private final AtomicInteger writtenSinceLook = new AtomicInteger();
   private volatile boolean isBehind;
   private volatile boolean isFull;
@@ -78,7 +78,7 @@ public final class DiskTier {
     this.directory = directory;
     this.keys = keys;
     volume = Files.getFileStore(directory);
-    current = new View(engine.current(), tombstones);
+    current = new View(engine.current(), tombstones, false);
     look();
   }
 
@@ -112,8 +112,10 @@ public final class DiskTier {
   public final class View implements AutoCloseable {
     private final StorageEngine.Reader reader;
     private final Set<ByteKey> hidden;
+    private final boolean isSnapshot;
 
-    private View(StorageEngine.Reader reader, Set<ByteKey> hidden) {
+    private View(StorageEngine.Reader reader, Set<ByteKey> hidden, boolean isSnapshot) {
+      this.isSnapshot = isSnapshot;
       this.reader = reader;
       this.hidden = hidden;
     }
@@ -167,7 +169,7 @@ public final class DiskTier {
 
     @Override
     public void close() {
-      if (this != current && reader instanceof StorageEngine.Snapshot snapshot) {
+      if (isSnapshot && reader instanceof StorageEngine.Snapshot snapshot) {
         snapshot.close();
       }
     }
@@ -181,7 +183,7 @@ public final class DiskTier {
   public View snapshot() {
     try {
       Set<ByteKey> hidden = Set.copyOf(tombstones); // first: a retry deletes, and then forgets
-      return new View(engine.snapshot(), hidden);
+      return new View(engine.snapshot(), hidden, true);
     } catch (IOException e) {
       throw readFailure(e);
     }
@@ -323,6 +325,25 @@ public final class DiskTier {
     look();
   }
 
+  /** See {@link StorageEngine#isBroken}. */
+  public boolean isBroken() {
+    return engine.isBroken();
+  }
+
+  /** Puts an empty engine over the broken one. The next {@link #catchUp} ends the failure. */
+  public void overlay(StorageEngine empty) {
+    StorageEngine both = new OverlayEngine(empty, engine);
+    current =
+        new View(both.current(), tombstones, false); // first: nothing can be written to it yet
+    engine = both;
+    TierException failure =
+        new TierException(
+            "has files that are damaged or gone, and goes on in new ones: a restart repairs it",
+            null);
+    readFailure = failure;
+    LOG.error(failure.getMessage());
+  }
+
   /** Takes all that has been deleted out of the files. */
   public void compact() throws IOException {
     requireCaughtUp();
@@ -349,8 +370,14 @@ public final class DiskTier {
 
   /** The size of the engine's files in bytes. */
   public long fileBytes() {
+    return fileBytes(directory);
+  }
+
+  private static long fileBytes(Path directory) {
     try (Stream<Path> files = Files.list(directory)) {
-      return files.mapToLong(file -> file.toFile().length()).sum();
+      return files
+          .mapToLong(file -> Files.isDirectory(file) ? fileBytes(file) : file.toFile().length())
+          .sum();
     } catch (IOException e) {
       return 0;
     }
@@ -366,7 +393,8 @@ public final class DiskTier {
 
   /** Closes the engine; fails if its files may lack a change. */
   public void close() throws IOException {
-    try (engine) {
+    StorageEngine last = engine;
+    try (last) {
       requireCaughtUp();
     }
   }

@@ -26,6 +26,7 @@ import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 import org.rocksdb.Slice;
+import org.rocksdb.Status;
 import org.rocksdb.WriteOptions;
 
 /** RocksDB without its log, and without compression. Large values are in blob files. */
@@ -57,6 +58,7 @@ final class RocksEngine implements StorageEngine {
   private final StampedLock inUse = new StampedLock();
 
   private boolean isClosed;
+  private volatile boolean isBroken;
 
   static StorageEngine open(Path directory, long memoryBytes) throws IOException {
     loadLibrary();
@@ -155,6 +157,22 @@ final class RocksEngine implements StorageEngine {
             });
   }
 
+  /** RocksDB recovers from a full disk by itself, but not from damage or other errors of I/O. */
+  private void write(Step step) throws IOException {
+    try {
+      run(step);
+    } catch (IOException e) {
+      if (e.getCause() instanceof RocksDBException cause
+          && cause.getStatus() instanceof Status status
+          && status.getSubCode() != Status.SubCode.NoSpace
+          && (status.getCode() == Status.Code.Corruption
+              || status.getCode() == Status.Code.IOError)) {
+        isBroken = true;
+      }
+      throw e;
+    }
+  }
+
   private final class View implements Snapshot {
     private final org.rocksdb.@Nullable Snapshot moment;
     private final ReadOptions reading;
@@ -223,17 +241,17 @@ final class RocksEngine implements StorageEngine {
 
   @Override
   public void put(byte[] key, byte[] value) throws IOException {
-    run(() -> db.put(writing, key, value));
+    write(() -> db.put(writing, key, value));
   }
 
   @Override
   public void delete(byte[] key) throws IOException {
-    run(() -> db.delete(writing, key));
+    write(() -> db.delete(writing, key));
   }
 
   @Override
   public void deleteRange(byte[] from, byte[] below) throws IOException {
-    run(() -> db.deleteRange(writing, from, below));
+    write(() -> db.deleteRange(writing, from, below));
   }
 
   @Override
@@ -259,6 +277,11 @@ final class RocksEngine implements StorageEngine {
   public boolean isBehind() {
     return property("num-immutable-mem-table") >= BEHIND_MEMTABLES
         || property("num-files-at-level0") >= BEHIND_FILES;
+  }
+
+  @Override
+  public boolean isBroken() {
+    return isBroken;
   }
 
   @Override

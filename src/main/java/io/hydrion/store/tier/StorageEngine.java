@@ -71,6 +71,14 @@ public interface StorageEngine extends Closeable {
     return false;
   }
 
+  /**
+   * Whether it will never take a write again, as after damage to its files. The server then opens a
+   * second engine for all changes, and only reads this one.
+   */
+  default boolean isBroken() {
+    return false;
+  }
+
   /** The memory that it holds, in bytes; this counts towards maxmemory. */
   long memory();
 }

@@ -21,6 +21,8 @@ public final class TierKey {
   /** Has a time (8) before the slot. */
   private static final byte DEADLINE = 2;
 
+  private static final byte ACCESS = 3;
+
   private static final int SLOT = 9;
   private static final int ORDER = 11;
   private static final int DIGEST = 15;
@@ -90,6 +92,11 @@ public final class TierKey {
         .put(bytes, SLOT, LENGTH - SLOT)
         .putInt(offset)
         .array();
+  }
+
+  /** The key of the record's latest access bits. */
+  public byte[] access() {
+    return begin(idOf(bytes), ACCESS, LENGTH).put(bytes, SLOT, LENGTH - SLOT).array();
   }
 
   /** The key that stands for this one in its partition's list of deadlines. */

@@ -109,8 +109,9 @@ class StoreCommandsTest extends StoreServers {
     fill(in(server, "pages"), "k", 5000);
     assertThat(number(server, "pages", "used_memory")).isBetween(1_900_000L, 2_100_000L);
     assertThat(number(server, "pages", "evicted_keys")).isGreaterThan(2500);
-    check(in(server, "pages"), "SET large " + "x".repeat(3 << 20), OOM);
-    check(in(server, "pages"), "SETRANGE large 3000000 x", OOM);
+    String tooLarge = "-OOM the value is larger than the MAXMEMORY of the store 'pages'";
+    check(in(server, "pages"), "SET large " + "x".repeat(3 << 20), tooLarge);
+    check(in(server, "pages"), "SETRANGE large 3000000 x", tooLarge);
     assertThat(number(server, "pages", "keys")).isGreaterThan(1500);
     check(queue, "DBSIZE", 500L);
     check(server.client(), "DBSIZE", 500L);

@@ -9,7 +9,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.TestServers;
 import io.hydrion.config.ShutdownOption;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.tier.DiskTier;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
@@ -18,6 +21,7 @@ import io.hydrion.testing.TestKeys;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -314,6 +318,38 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  void atMaxdisk_neitherReadsNorARestartCostAKey() {
+    String options = " maxdisk 1mb";
+    Hydrion first = startWith(options, "appendonly yes");
+    HydrionClient client = in(first, "s");
+    for (int i = 0; i < KEYS; i++) {
+      check(client, "SET key-" + i + " " + value(i).repeat(1 + i % 2), "OK");
+    }
+    NamedStore store = TestServers.engine(first).context().keyspace().stores().find("s");
+    await().atMost(PATIENCE).until(() -> !requireNonNull(store).mayEvictInBackground());
+    List<?> keys = (List<?>) requireNonNull(run(client, "KEYS *"));
+    assertReadable(first, keys);
+    first.close();
+    Hydrion second = startWith(options, "appendonly yes");
+    assertReadable(second, keys);
+    second.close();
+
+    Hydrion third = startWith(options, "appendonly yes");
+    IntStream.range(0, 2).forEach(i -> check(in(third, "s"), "SET one-more v", "OK"));
+    assertThat(number(third, "s", "evicted_keys")).isLessThan(60); // its memory holds 300
+    fill(third, "");
+    await().atMost(PATIENCE).until(() -> number(third, "s", "used_disk") <= 1 << 20);
+  }
+
+  private void assertReadable(Hydrion server, List<?> keys) {
+    HydrionClient client = in(server, "s");
+    for (int round = 0; round < 2; round++) {
+      keys.forEach(key -> assertThat(run(client, "GET " + key)).as("%s", key).isNotNull());
+      await().atMost(PATIENCE).until(() -> number(server, "s", "used_disk") < (1 << 20) * 1.1);
+    }
+  }
+
+  @Test
   void keysOnDisk_expireWithoutBeingRead_andFreeTheirSpace() {
     Hydrion server = startWith("");
     HydrionClient client = in(server, "s");
@@ -351,6 +387,11 @@ class TieringTest extends StoreServers {
       assertThat(number(server, "s", "tier_writes") == 0)
           .isEqualTo(engine.equals("disk") && !isTouched);
       check(server.client(), "DEBUG DIGEST", digest);
+      if (files.startsWith("save")) {
+        assertThat(run(server.client(), "INFO persistence"))
+            .asString()
+            .contains("rdb_last_load_keys_loaded:" + (KEYS + 2));
+      }
       assertThat(number(server, "s", "expires")).isEqualTo(KEYS - 1);
     }
     check(in(server, "s"), "MOVE key-1 0", 1L); // a log cannot be replayed without that key
@@ -439,10 +480,95 @@ class TieringTest extends StoreServers {
   }
 
   @Test
-  void damagedFile_costsOnlyTheKeysNearTheDamage_ifTheOperatorAsks() throws IOException {
-    Hydrion server = startWith("", "save 3600 1", "tier-memory 4mb");
-    HydrionClient client = fill(server, "");
+  void stream_keepsItsBlocks_butNotWhatHasBeenDeleted() throws IOException {
+    HydrionClient client = start("a", "tier-every-value " + engine).client();
+    IntStream.rangeClosed(1, 250).forEach(i -> run(client, "XADD s " + i + " f v"));
+    run(client, "XADD s 251 f qwertzuiop");
     check(client, "DISK.PURGE", "OK");
+    assertThat(tierContains("qwertzuiop")).isTrue();
+    check(client, "XDEL s 1 251", 2L);
+    check(client, "XTRIM s MAXLEN ~ 100", 99L);
+    check(client, "DISK.PURGE", "OK");
+    assertThat(tierContains("qwertzuiop")).isFalse();
+  }
+
+  @Test
+  void keyThatIsOnlyRead_remembersThat() {
+    HydrionClient client = start("a", "tier-every-value " + engine).client();
+    check(client, "SET k v", "OK");
+    for (String read : List.of("GET k", "TOUCH k")) {
+      clock.advanceMillis(9000);
+      run(client, read);
+      clock.advanceMillis(2000);
+      check(client, "OBJECT IDLETIME k", 2L);
+    }
+    check(client, "SET k other", "OK");
+    check(client, "OBJECT IDLETIME k", 0L);
+  }
+
+  @Test
+  void clientThatHasEndedItsInput_stillGetsWhatIsOnDisk() throws IOException {
+    Hydrion server = start("a", "tier-every-value " + engine);
+    check(server.client(), "SET n 0", "OK");
+    try (Socket socket = new Socket("127.0.0.1", server.port())) {
+      socket.setSoTimeout((int) PATIENCE.toMillis());
+      socket.getOutputStream().write("INCR n\r\n".repeat(100).getBytes(ISO_8859_1));
+      socket.shutdownOutput();
+      assertThat(new String(socket.getInputStream().readAllBytes(), ISO_8859_1))
+          .endsWith(":100\r\n");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void tierThatIsDeletedOrDamaged_goesOnInNewFiles(boolean isDeleted) throws IOException {
+    String[] directives = {"appendonly yes", "tier-memory 4mb"};
+    Hydrion server = startWith("", directives);
+    HydrionClient client = fill(server, "");
+    DiskTier tier = TestServers.engine(server).context().keyspace().stores().openTier().disk();
+    tier.compact(); // into files of which nothing is cached
+    if (isDeleted) {
+      DiskTier.deleteTree(directory.resolve("a/tier"));
+    } else {
+      damageLargestFile();
+    }
+    assertThatThrownBy(tier::compact).isInstanceOf(IOException.class);
+    IntStream.range(0, 1000).forEach(i -> run(client, "SET filler-" + i + " " + value(i)));
+    await()
+        .atMost(PATIENCE)
+        .until(() -> ("" + info(server, "s", "tier_status")).contains("a restart repairs it"));
+
+    IntStream.range(0, 1000).forEach(i -> check(client, "SET new-" + i + " " + value(i), "OK"));
+    List<Integer> deleted =
+        IntStream.range(0, 500)
+            .filter(i -> run(client, "DEL key-" + i).equals(1L))
+            .boxed()
+            .toList();
+    assertThat(deleted).hasSizeGreaterThan(400);
+    IntStream.range(0, 1000).forEach(i -> check(client, "GET new-" + i, value(i)));
+    int damaged = 0;
+    for (int i = 0; i < KEYS; i++) {
+      Object old = run(client, "GET key-" + i);
+      if (("" + old).startsWith("-IOERR the disk tier cannot be read")) {
+        damaged++;
+      } else {
+        assertThat(old).isEqualTo(deleted.contains(i) ? null : value(i));
+      }
+    }
+    assertThat(damaged).isLessThan(isDeleted ? 1 : 30);
+    if (isDeleted) {
+      assertThat((List<?>) run(client, "KEYS ???-*")).hasSize(KEYS + 500).doesNotHaveDuplicates();
+      check(client, "SAVE", "OK");
+    }
+    assertThat(run(client, "DISK.PURGE")).asString().startsWith("-");
+    assertThat(directory.resolve("a/tier/tier.lock")).exists();
+    server.close();
+    Hydrion repaired = startWith("", directives);
+    checkAll(in(repaired, "s"), 500);
+    assertThat(number(repaired, "s", "tier_failing")).isZero();
+  }
+
+  private void damageLargestFile() throws IOException {
     try (Stream<Path> files = Files.list(directory.resolve("a/tier/data"));
         RandomAccessFile table =
             new RandomAccessFile(
@@ -451,6 +577,14 @@ class TieringTest extends StoreServers {
       table.seek(table.length() / 2);
       table.write(new byte[64]);
     }
+  }
+
+  @Test
+  void damagedFile_costsOnlyTheKeysNearTheDamage_ifTheOperatorAsks() throws IOException {
+    Hydrion server = startWith("", "save 3600 1", "tier-memory 4mb");
+    HydrionClient client = fill(server, "");
+    check(client, "DISK.PURGE", "OK");
+    damageLargestFile();
     assertThat(run(client, "SAVE")).asString().startsWith("-ERR");
     assertThat(info(server, "s", "tier_status")).asString().contains("cannot be read");
     check(client, "CONFIG SET tier-skip-damaged yes", "OK");

@@ -1,0 +1,134 @@
+package io.hydrion.store.tier;
+
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An engine that takes all changes, over a broken one that is only read. An empty value above, a
+ * <i>whiteout</i>, hides the entry below; {@link DiskTier} has no empty values of its own.
+ */
+final class OverlayEngine implements StorageEngine {
+  private final StorageEngine upper;
+  private final StorageEngine lower;
+
+  OverlayEngine(StorageEngine upper, StorageEngine lower) {
+    this.upper = upper;
+    this.lower = lower;
+  }
+
+  /** The lower layer never changes, so it needs no snapshot. */
+  private record Layers(Reader above, Reader below) implements Snapshot {
+    @Override
+    public byte @Nullable [] get(byte[] key) throws IOException {
+      byte[] value = above.get(key);
+      if (value == null) {
+        return below.get(key);
+      }
+      return value.length == 0 ? null : value;
+    }
+
+    @Override
+    public List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] end, int limit)
+        throws IOException {
+      List<Map.Entry<byte[], byte[]>> found = new ArrayList<>();
+      for (byte[] next = from; found.size() < limit && Arrays.compareUnsigned(next, end) < 0; ) {
+        NavigableMap<byte[], byte[]> merged = new TreeMap<>(Arrays::compareUnsigned);
+        byte[] until = end; // both layers have been read up to here
+        for (Reader layer : List.of(below, above)) {
+          List<Map.Entry<byte[], byte[]>> batch = layer.scan(next, until, limit);
+          batch.forEach(entry -> merged.put(entry.getKey(), entry.getValue()));
+          if (batch.size() == limit) {
+            byte[] last = batch.getLast().getKey();
+            until = Arrays.copyOf(last, last.length + 1);
+          }
+        }
+        merged.headMap(until).entrySet().stream()
+            .filter(entry -> entry.getValue().length > 0)
+            .limit(limit - found.size())
+            .forEach(found::add);
+        next = until;
+      }
+      return found;
+    }
+
+    @Override
+    public void close() {
+      if (above instanceof Snapshot snapshot) {
+        snapshot.close();
+      }
+    }
+  }
+
+  @Override
+  public Reader current() {
+    return new Layers(upper.current(), lower.current());
+  }
+
+  @Override
+  public Snapshot snapshot() throws IOException {
+    return new Layers(upper.snapshot(), lower.current());
+  }
+
+  @Override
+  public void put(byte[] key, byte[] value) throws IOException {
+    upper.put(key, value);
+  }
+
+  @Override
+  public void delete(byte[] key) throws IOException {
+    if (mayBeBelow(key)) {
+      upper.put(key, Bytes.EMPTY);
+    } else {
+      upper.delete(key);
+    }
+  }
+
+  private boolean mayBeBelow(byte[] key) {
+    try {
+      return lower.current().get(key) != null;
+    } catch (IOException damaged) {
+      return true;
+    }
+  }
+
+  /** What is below stays: ranges are those of dropped partitions, which nobody reads again. */
+  @Override
+  public void deleteRange(byte[] from, byte[] below) throws IOException {
+    upper.deleteRange(from, below);
+  }
+
+  @Override
+  public void compact() throws IOException {
+    upper.compact();
+    throw new IOException("its damaged files keep deleted data until a restart");
+  }
+
+  @Override
+  public boolean isBehind() {
+    return upper.isBehind();
+  }
+
+  @Override
+  public boolean isBroken() {
+    return upper.isBroken();
+  }
+
+  @Override
+  public long memory() {
+    return upper.memory() + lower.memory();
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (lower) {
+      upper.close();
+    }
+  }
+}
