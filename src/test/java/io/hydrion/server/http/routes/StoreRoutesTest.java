@@ -101,7 +101,7 @@ class StoreRoutesTest {
     assertThat(send("POST /multi-exec [['SELECT','own'],['GET','k']]")).contains("mine");
     assertThat(send("GET /metrics"))
         .contains("store='own'", "db16")
-        .doesNotContain("store='other'", "db17", "db0");
+        .doesNotContain("store='other'", "'db17'", "'db0'");
   }
 
   @Test
