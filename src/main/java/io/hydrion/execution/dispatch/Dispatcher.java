@@ -130,7 +130,9 @@ public final class Dispatcher {
       }
     } finally {
       LogTags.swap(outer);
-      if (worker.request().session() == session && session.lastCommand() != worker.running()) {
+      if (worker.request().session() == session
+          && session.lastCommand() != worker.running()
+          && !session.awaitsDisk()) {
         session.setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {
