@@ -944,13 +944,13 @@ class FullCacheTest {
   }
 
   @Test
-  void readThatCannotFit_leavesMostKeys() throws IOException {
+  void sortThatCannotFit_leavesMostKeys() throws IOException {
     start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru");
     write(200 * MB, 50_000);
     client.eval("for i = 1, 1000 do redis.call('rpush', 'ones', 1) end");
     client.set(Bytes.of("w1"), value(1, MB));
     long before = client.dbSize();
-    assertThatThrownBy(() -> client.sortReadonly("ones", new SortingParams().by("w*").alpha()))
+    assertThatThrownBy(() -> client.sort("ones", new SortingParams().by("w*").alpha()))
         .hasMessageStartingWith("OOM");
     assertThat(client.dbSize()).isGreaterThan(before / 2);
   }

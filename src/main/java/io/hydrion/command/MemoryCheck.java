@@ -45,6 +45,18 @@ public final class MemoryCheck {
   }
 
   /**
+   * As {@link #forBytes}, for a buffer whose final size is unknown. No key is evicted once it takes
+   * a quarter of the heap: it may never fit, and would empty the cache on the way.
+   */
+  public static void forGrowing(long bytes) {
+    if (bytes <= Heap.capacity() / 4) {
+      forBytes(bytes);
+    } else if (!Heap.hasRoomFor(bytes)) {
+      throw new StoreFullException("no room for a buffer");
+    }
+  }
+
+  /**
    * Refuses a command that is about to {@link Request#await} while others that do hold half of the
    * heap that the keys leave.
    */

@@ -28,7 +28,7 @@ final class StringList {
       if (used + (long) len > grown) {
         throw new StoreFullException("the strings have more than 2 GiB");
       }
-      MemoryCheck.forBytes(grown);
+      MemoryCheck.forGrowing(grown);
       bytes = Arrays.copyOf(bytes, (int) grown);
     }
     System.arraycopy(a, off, bytes, used, len);
@@ -43,7 +43,7 @@ final class StringList {
 
   private void put(int offset, int length) {
     if (size == offsets.length) {
-      MemoryCheck.forBytes(size * 16L);
+      MemoryCheck.forGrowing(size * 16L);
       offsets = Arrays.copyOf(offsets, size * 2);
       lengths = Arrays.copyOf(lengths, size * 2);
     }

@@ -14,7 +14,6 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.tier.Tiering;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
@@ -29,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  * read them. Thread-safe.
  */
 public final class Dispatcher {
-  /** Keys make no more room than this for a read, or any reader could empty the cache. */
-  private static final long READ_ROOM_MAX = Heap.capacity() / 4;
 
   /** What a client keeps of fewer bytes is counted by the periodic check of all clients. */
   private static final int COUNTED_FROM = 8 << 10;
@@ -271,9 +268,7 @@ public final class Dispatcher {
           // A command may need several such allocations at once, so the room doubles if it can.
           long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
           room = Math.max(2 * room, lacking);
-          room = request.isWrite() ? room : Math.min(room, READ_ROOM_MAX);
           if (++failures > CommandExecutor.REPEATS_MAX
-              || (lacking > READ_ROOM_MAX && !request.isWrite())
               || !(preconditions.makeRoomOnHeap(worker, request, room)
                   || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking)))) {
             preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
