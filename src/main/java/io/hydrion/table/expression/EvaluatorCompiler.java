@@ -63,7 +63,7 @@ final class EvaluatorCompiler {
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, QUOTIENT, MODULO ->
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
-      case NEGATE, ABS, FLOOR, CEIL, ROUND, SQRT, EXP, LN, POWER ->
+      case NEGATE, ABS, FLOOR, CEIL, ROUND, SQRT, EXP, LN, LOG10, POWER ->
           new MathCall(call.function(), call.type(), arguments);
       case LOWER, UPPER, TRIM, SUBSTRING, LEFT, RIGHT, CONCAT, REPLACE ->
           new TextCall(call.function(), arguments);
@@ -76,7 +76,17 @@ final class EvaluatorCompiler {
       }
       case DATE_TRUNC ->
           new TimeTruncation(TimeTruncation.unit(call.arguments().getFirst()), arguments.getLast());
-      case YEAR, QUARTER, MONTH, DAY, DAY_OF_WEEK, HOUR, MINUTE, SECOND, ADD_DAYS, ADD_MONTHS ->
+      case YEAR,
+          QUARTER,
+          MONTH,
+          DAY,
+          DAY_OF_WEEK,
+          HOUR,
+          MINUTE,
+          SECOND,
+          ADD_DAYS,
+          ADD_MONTHS,
+          ADD_MICROSECONDS ->
           new TimeCall(call.function(), call.type(), arguments);
     };
   }

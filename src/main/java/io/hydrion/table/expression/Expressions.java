@@ -318,7 +318,8 @@ public final class Expressions {
         yield call(function, type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, 0) : type, a);
       }
       case ROUND -> round(a.size() == 1 ? List.of(a.getFirst(), literal(0)) : a);
-      case SQRT, EXP, LN -> call(function, Type.F64, casted(checked(function, a, 1), Type.F64));
+      case SQRT, EXP, LN, LOG10 ->
+          call(function, Type.F64, casted(checked(function, a, 1), Type.F64));
       case LOWER, UPPER, TRIM -> call(function, Type.TEXT, texts(function, a, 1));
       case LENGTH ->
           checked(function, a, 1).getFirst().type().storage() == Type.Storage.BYTES
@@ -354,10 +355,12 @@ public final class Expressions {
               Type.I64,
               isTime(checked(function, a, 1).getFirst().type()) ? a : refuse(function, a));
       case DATE_TRUNC -> truncation(checked(function, a, 2));
-      case ADD_DAYS, ADD_MONTHS -> {
+      case ADD_DAYS, ADD_MONTHS, ADD_MICROSECONDS -> {
         boolean right =
             isTime(checked(function, a, 2).getFirst().type()) && a.get(1).type().isInteger();
-        yield call(function, a.getFirst().type(), right ? a : refuse(function, a));
+        Type type = function == Function.ADD_MICROSECONDS ? Type.TIMESTAMP : a.getFirst().type();
+        yield call(
+            function, type, right ? List.of(cast(a.get(0), type), a.get(1)) : refuse(function, a));
       }
     };
   }
@@ -413,6 +416,7 @@ public final class Expressions {
   private static Expression round(List<Expression> a) {
     Type type = widened(number(Function.ROUND, checked(Function.ROUND, a, 2).getFirst()));
     if (!(a.get(1) instanceof Literal digits)
+        || !digits.type().isInteger()
         || !(digits.value() instanceof Long n)
         || n < 0
         || n > DIGITS) {

@@ -24,6 +24,7 @@ public enum Function {
   SQRT,
   EXP,
   LN,
+  LOG10,
   POWER,
   LOWER,
   UPPER,
@@ -63,5 +64,7 @@ public enum Function {
   /** Takes a date or timestamp and a number of days; the next function is analogous. */
   ADD_DAYS,
   /** Clamps the day: a month after January 31 is the last day of February. */
-  ADD_MONTHS
+  ADD_MONTHS,
+  /** Always a TIMESTAMP. */
+  ADD_MICROSECONDS
 }

@@ -50,6 +50,7 @@ final class MathCall extends Evaluator {
       case SQRT -> Math.sqrt(value);
       case EXP -> Math.exp(value);
       case LN -> Math.log(value);
+      case LOG10 -> Math.log10(value);
       default -> Math.pow(value, second.doubles()[row]);
     };
   }

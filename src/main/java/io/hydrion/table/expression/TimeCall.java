@@ -62,7 +62,13 @@ final class TimeCall extends Evaluator {
   }
 
   private long shift(long day, long us, long by, boolean isDate) {
-    if (Math.abs(by) <= SHIFT_MAX) {
+    if (function == Function.ADD_MICROSECONDS) {
+      // A sum that overflows is out of range too.
+      long to = day * Times.DAY_US + us + by;
+      if (Type.TIMESTAMP.holds(to)) {
+        return to;
+      }
+    } else if (by >= -SHIFT_MAX && by <= SHIFT_MAX) {
       long to =
           function == Function.ADD_DAYS
               ? day + by

@@ -1,7 +1,10 @@
 package io.hydrion.table.sql;
 
+import io.hydrion.table.data.TableException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexNode;
@@ -13,13 +16,17 @@ import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlIntervalLiteral;
 import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.SqlOperatorTable;
 import org.apache.calcite.sql.SqlSyntax;
 import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.fun.SqlLeadLagAggFunction;
 import org.apache.calcite.sql.fun.SqlLibraryOperators;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
@@ -65,6 +72,26 @@ final class Operators implements SqlOperatorTable {
           ReturnTypes.TIMESTAMP_NULLABLE,
           OperandTypes.family(SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME));
 
+  /** The units that can be added to a DATE without making it a TIMESTAMP. */
+  private static final Set<String> DATE_UNITS = Set.of("YEAR", "QUARTER", "MONTH", "WEEK", "DAY");
+
+  /** Calcite's own forms of these two count milliseconds. The unit is a string. */
+  private static final SqlOperator TIMESTAMPADD =
+      SqlBasicFunction.create(
+          "TIMESTAMPADD",
+          ReturnTypes.cascade(Operators::shiftedType, SqlTypeTransforms.TO_NULLABLE),
+          OperandTypes.family(
+              SqlTypeFamily.CHARACTER, SqlTypeFamily.INTEGER, SqlTypeFamily.DATETIME));
+
+  private static final SqlOperator TIMESTAMPDIFF =
+      SqlBasicFunction.create(
+          "TIMESTAMPDIFF",
+          ReturnTypes.BIGINT_NULLABLE,
+          OperandTypes.family(
+              SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME, SqlTypeFamily.DATETIME));
+
+  private static final Pattern BELOW_MILLISECONDS = Pattern.compile("\\.\\d{3}0*[1-9]");
+
   private static final List<SqlOperator> OWN =
       List.of(
           DIVIDE,
@@ -72,6 +99,10 @@ final class Operators implements SqlOperatorTable {
           SqlBasicFunction.create("MOD", REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
               .withOperandTypeInference(InferTypes.FIRST_KNOWN),
           DATE_TRUNC,
+          TIMESTAMPADD,
+          TIMESTAMPDIFF,
+          neighbour(SqlKind.LAG),
+          neighbour(SqlKind.LEAD),
           extreme("GREATEST"),
           extreme("LEAST"),
           SqlBasicFunction.create(
@@ -88,6 +119,22 @@ final class Operators implements SqlOperatorTable {
               "SUBSTR",
               ReturnTypes.VARCHAR_NULLABLE,
               OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER));
+
+  private static RelDataType shiftedType(SqlOperatorBinding call) {
+    return DATE_UNITS.contains(call.getOperandLiteralValue(0, String.class))
+        ? call.getOperandType(2)
+        : call.getTypeFactory().createSqlType(SqlTypeName.TIMESTAMP);
+  }
+
+  /** Calcite believes that LAG and LEAD with a default are never NULL. */
+  private static SqlOperator neighbour(SqlKind kind) {
+    return new SqlLeadLagAggFunction(kind) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
 
   private static SqlOperator extreme(String name) {
     return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
@@ -140,6 +187,10 @@ final class Operators implements SqlOperatorTable {
         // The parser mistakes a column with a name such as "day" for a unit.
         call.setOperand(1, new SqlIdentifier(unit.getStartUnit().name(), unit.getParserPosition()));
       }
+    } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_ADD)) {
+      nameUnit(call, TIMESTAMPADD);
+    } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_DIFF)) {
+      nameUnit(call, TIMESTAMPDIFF);
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
       SqlTypeName name =
           switch (type.getTypeName().toString().toUpperCase(Locale.ROOT)) {
@@ -151,6 +202,21 @@ final class Operators implements SqlOperatorTable {
         SqlParserPos position = type.getParserPosition();
         call.setOperand(1, new SqlDataTypeSpec(new SqlBasicTypeNameSpec(name, position), position));
       }
+    }
+  }
+
+  private static void nameUnit(SqlBasicCall call, SqlOperator operator) {
+    SqlIntervalQualifier unit = call.operand(0);
+    String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
+    name = name.toUpperCase(Locale.ROOT).replace("SQL_TSI_", "");
+    call.setOperator(operator);
+    call.setOperand(0, SqlLiteral.createCharString(name, unit.getParserPosition()));
+  }
+
+  /** Refuses an interval with digits that Calcite would drop. */
+  static void check(SqlIntervalLiteral interval) {
+    if (BELOW_MILLISECONDS.matcher(String.valueOf(interval.getValue())).find()) {
+      throw TableException.invalid("an interval has whole milliseconds: use TIMESTAMPADD");
     }
   }
 

@@ -6,10 +6,12 @@ import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
 import java.io.StringReader;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
@@ -41,6 +43,7 @@ import org.apache.calcite.runtime.CalciteContextException;
 import org.apache.calcite.schema.impl.AbstractTable;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlIntervalLiteral;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
@@ -57,7 +60,6 @@ import org.apache.calcite.sql.validate.SqlDelegatingConformance;
 import org.apache.calcite.sql.validate.SqlValidator;
 import org.apache.calcite.sql2rel.RelDecorrelator;
 import org.apache.calcite.sql2rel.SqlToRelConverter;
-import org.apache.calcite.sql2rel.TopDownGeneralDecorrelator;
 import org.apache.calcite.tools.RelBuilder;
 import org.jspecify.annotations.Nullable;
 
@@ -95,6 +97,10 @@ final class Planner {
           CoreRules.FILTER_SUB_QUERY_TO_CORRELATE,
           CoreRules.PROJECT_SUB_QUERY_TO_CORRELATE,
           CoreRules.JOIN_SUB_QUERY_TO_CORRELATE);
+
+  /** Filters the rows of an outer query before its subqueries are computed for them. */
+  private static final HepProgram OUTER_ROWS =
+      program(CoreRules.FILTER_CORRELATE, CoreRules.FILTER_INTO_JOIN);
 
   /** Puts the conditions of joins where they belong. */
   private static final HepProgram JOINS =
@@ -135,6 +141,9 @@ final class Planner {
   /** The operators that Calcite expands so that all operands but the last may appear twice. */
   private static final Pattern REPEATING =
       Pattern.compile("(?i)COALESCE|NULLIF|.*BETWEEN.*|.*DISTINCT FROM|(NOT )?IN");
+
+  /** The operators that {@link Subqueries} expands so that all operands appear twice. */
+  private static final Pattern DOUBLED = Pattern.compile("<> SOME|= ALL");
 
   private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*') not found.*");
 
@@ -187,7 +196,21 @@ final class Planner {
       if (count > MAX) {
         throw TableException.invalid("a query can't group rows in more than %d ways", MAX);
       }
+      if (call.getKind() == SqlKind.CUBE || call.getKind() == SqlKind.ROLLUP) {
+        checkDistinct(call, new HashSet<>());
+      }
       return super.visit(call);
+    }
+
+    /** A repeated key gives equal grouping sets, of which Calcite would keep only one. */
+    private static void checkDistinct(SqlCall keys, Set<String> seen) {
+      for (SqlNode key : keys.getOperandList()) {
+        if (key instanceof SqlCall row && row.getKind() == SqlKind.ROW) {
+          checkDistinct(row, seen);
+        } else if (!seen.add(key.toString())) {
+          throw TableException.invalid("ROLLUP and CUBE can't repeat a key");
+        }
+      }
     }
   }
 
@@ -228,13 +251,18 @@ final class Planner {
     }
     if (node instanceof SqlBasicCall call) {
       Operators.adapt(call);
+    } else if (node instanceof SqlIntervalLiteral interval) {
+      Operators.check(interval);
     }
     List<? extends @Nullable SqlNode> parts =
         node instanceof SqlCall call
             ? call.getOperandList()
             : node instanceof SqlNodeList list ? list.getList() : List.of();
     String name = node instanceof SqlCall call ? call.getOperator().getName() : "";
-    int repeated = REPEATING.matcher(name).matches() ? parts.size() - 1 : 0;
+    int repeated =
+        REPEATING.matcher(name).matches()
+            ? parts.size() - 1
+            : DOUBLED.matcher(name).matches() ? parts.size() : 0;
     int size = 1;
     for (int i = 0; i < parts.size(); i++) {
       size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1);
@@ -352,6 +380,7 @@ final class Planner {
     CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
     SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
+    valid.accept(new Groupings()); // now that each key has one spelling
     int parameters = validator.getParameterRowType(valid).getFieldCount();
 
     HepPlanner planner = planner(SUBQUERIES);
@@ -367,13 +396,13 @@ final class Planner {
             Operators::convertlet,
             CONVERTER);
     RelRoot root = converter.convertQuery(valid, false, true);
-    boolean isGeneral = Subqueries.needGeneralMethod(root.rel);
-    RelNode plan = Subqueries.keepEmptyAggregates(run(planner, root.project()));
+    RelNode plan = run(planner, Subqueries.normalize(root.project()));
     RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);
     plan =
-        isGeneral
-            ? TopDownGeneralDecorrelator.decorrelateQuery(plan, builder)
-            : RelDecorrelator.decorrelateQuery(plan, builder);
+        Subqueries.areSimple(plan)
+            ? RelDecorrelator.decorrelateQuery(plan, builder)
+            : run(planner(OUTER_ROWS), plan);
+    plan = Decorrelator.decorrelate(plan, builder); // also those that Calcite has left
     plan = run(planner(JOINS), plan);
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();

@@ -2,6 +2,7 @@ package io.hydrion.table.sql;
 
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Times;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.Branch;
@@ -28,10 +29,12 @@ import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.fun.SqlLikeOperator;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.fun.SqlTrimFunction;
 import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.Sarg;
 import org.apache.calcite.util.TimestampString;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +72,9 @@ final class Scalars {
   }
 
   private Expression translateNode(RexNode node, List<Expression> columns) {
+    if (SqlTypeUtil.isInterval(node.getType())) {
+      throw TableException.invalid("an interval can only be added to a time, or subtracted");
+    }
     return switch (node) {
       case RexInputRef input -> columns.get(input.getIndex());
       case RexLiteral literal -> literal(literal);
@@ -160,6 +166,11 @@ final class Scalars {
           return truncate(translate(call.getOperands().getFirst(), columns), unit(call, 1));
         }
         break;
+      case PLUS, MINUS:
+        if (SqlTypeUtil.isDatetime(call.getType())) {
+          return shift(call, columns);
+        }
+        break;
       case TRIM:
         return trim(call, columns);
       default:
@@ -191,11 +202,10 @@ final class Scalars {
       case CASE -> choose(a);
       case COALESCE -> Expressions.coalesce(a);
       case CAST, SAFE_CAST -> cast(call, a.getFirst());
-      case REINTERPRET -> a.getFirst();
-      case PLUS -> plus(call, a, Function.ADD);
-      case MINUS -> plus(call, a, Function.SUBTRACT);
+      case PLUS -> Expressions.call(Function.ADD, a);
+      case MINUS -> Expressions.call(Function.SUBTRACT, a);
       case TIMES -> Expressions.call(Function.MULTIPLY, a);
-      case DIVIDE -> divide(call, a);
+      case DIVIDE -> Expressions.call(Function.DIVIDE, a);
       case MOD -> Expressions.call(Function.MODULO, a);
       case MINUS_PREFIX -> Expressions.call(Function.NEGATE, a);
       case PLUS_PREFIX -> a.getFirst();
@@ -210,17 +220,14 @@ final class Scalars {
   private static Expression named(RexCall call, List<Expression> a) {
     return switch (call.getOperator().getName().toUpperCase(Locale.ROOT)) {
       case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
-      case "/" -> divide(call, a);
+      case "/" -> Expressions.call(Function.DIVIDE, a);
       case "%", "MOD" -> Expressions.call(Function.MODULO, a);
-      case "/INT" -> Expressions.call(Function.QUOTIENT, a);
       case "ABS" -> Expressions.call(Function.ABS, a);
       case "ROUND" -> Expressions.call(Function.ROUND, a);
       case "SQRT" -> Expressions.call(Function.SQRT, a);
       case "EXP" -> Expressions.call(Function.EXP, a);
       case "LN" -> Expressions.call(Function.LN, a);
-      case "LOG10" ->
-          Expressions.call(
-              Function.DIVIDE, Expressions.call(Function.LN, a), Expressions.literal(Math.log(10)));
+      case "LOG10" -> Expressions.call(Function.LOG10, a);
       case "POWER" -> Expressions.call(Function.POWER, a);
       case "LOWER" -> Expressions.call(Function.LOWER, a);
       case "UPPER" -> Expressions.call(Function.UPPER, a);
@@ -231,17 +238,14 @@ final class Scalars {
       case "GREATEST" -> Expressions.greatest(a);
       case "LEAST" -> Expressions.least(a);
       case "DATE_TRUNC" -> Expressions.call(Function.DATE_TRUNC, a);
+      case "TIMESTAMPADD" -> add(text(((Literal) a.get(0)).value()), a.get(1), a.get(2));
+      case "TIMESTAMPDIFF" -> difference(text(((Literal) a.get(0)).value()), a.get(1), a.get(2));
       case "REPLACE" -> Expressions.call(Function.REPLACE, a);
       case "CONCAT" -> Expressions.call(Function.CONCAT, a);
       case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
       case "ENDS_WITH" -> Expressions.call(Function.ENDS_WITH, a);
       default -> throw unsupported(call.toString());
     };
-  }
-
-  private static Expression divide(RexCall call, List<Expression> a) {
-    boolean isInterval = SqlTypeName.INTERVAL_TYPES.contains(call.getType().getSqlTypeName());
-    return Expressions.call(isInterval ? Function.QUOTIENT : Function.DIVIDE, a);
   }
 
   /** Equalities of one value with constants become an IN, which an index can answer. */
@@ -320,7 +324,8 @@ final class Scalars {
         type.isNumber()
             && !type.isFloat()
             && (value.type().isFloat() || value.type().scale() > type.scale());
-    if (rounds || (type.isInteger() && value.type().equals(Type.I64))) {
+    Type widest = type.isFloat() ? Type.F64 : Type.I64;
+    if (rounds || ((type.isInteger() || type.isFloat()) && value.type().equals(widest))) {
       return value;
     }
     boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
@@ -425,42 +430,84 @@ final class Scalars {
     return Expressions.cast(start, time.type());
   }
 
-  /** Sums and differences, also of times and intervals. */
-  private static Expression plus(RexCall call, List<Expression> a, Function function) {
-    SqlTypeName right = call.getOperands().get(1).getType().getSqlTypeName();
-    boolean isTime =
-        a.getFirst().type().kind() == Type.Kind.DATE
-            || a.getFirst().type().kind() == Type.Kind.TIMESTAMP;
-    if (!isTime) {
-      return Expressions.call(function, a);
+  /** A time plus or minus an interval. */
+  private Expression shift(RexCall call, List<Expression> columns) {
+    Expression time = translate(call.getOperands().getFirst(), columns);
+    RexNode interval = call.getOperands().getLast();
+    Expression by = interval(interval, columns, depth);
+    by = call.getKind() == SqlKind.MINUS ? Expressions.call(Function.NEGATE, by) : by;
+    SqlTypeName unit = interval.getType().getSqlTypeName();
+    if (SqlTypeName.YEAR_INTERVAL_TYPES.contains(unit)) {
+      return add("MONTH", by, time);
     }
-    if (!SqlTypeName.INTERVAL_TYPES.contains(right)) {
-      return difference(call, a);
+    if (unit == SqlTypeName.INTERVAL_DAY) {
+      return add(
+          "DAY", Expressions.call(Function.QUOTIENT, by, Expressions.literal(DAY_MILLIS)), time);
     }
-    Expression by =
-        function == Function.SUBTRACT ? Expressions.call(Function.NEGATE, a.get(1)) : a.get(1);
-    if (SqlTypeName.YEAR_INTERVAL_TYPES.contains(right)) {
-      return Expressions.call(Function.ADD_MONTHS, a.getFirst(), by);
+    if (call.getType().getSqlTypeName() == SqlTypeName.DATE) {
+      throw TableException.invalid("CAST the DATE to a TIMESTAMP to add a part of a day");
     }
-    if (a.get(1) instanceof Literal n && n.value() instanceof Long ms && ms % DAY_MILLIS != 0) {
-      throw TableException.invalid("only whole days can be added to a time");
-    }
-    return Expressions.call(
-        Function.ADD_DAYS,
-        a.getFirst(),
-        Expressions.call(Function.QUOTIENT, by, Expressions.literal(DAY_MILLIS)));
+    return add("MILLISECOND", by, time);
   }
 
-  /** The interval between two times, in months or milliseconds. */
-  private static Expression difference(RexCall call, List<Expression> a) {
-    if (SqlTypeName.YEAR_INTERVAL_TYPES.contains(call.getType().getSqlTypeName())) {
-      throw unsupported(call.toString());
+  /** The months or milliseconds of a constant interval, or of a whole multiple of one. */
+  private Expression interval(RexNode node, List<Expression> columns, int level) {
+    if (node instanceof RexLiteral constant) {
+      return literal(constant);
     }
-    Expression micros =
+    if (level < DEPTH_MAX && node instanceof RexCall call) {
+      if (call.getKind() == SqlKind.MINUS_PREFIX) {
+        RexNode positive = call.getOperands().getFirst();
+        return Expressions.call(Function.NEGATE, interval(positive, columns, level + 1));
+      }
+      if (call.getKind() == SqlKind.TIMES) {
+        int first = SqlTypeUtil.isInterval(call.getOperands().getFirst().getType()) ? 0 : 1;
+        Expression factor = translate(call.getOperands().get(1 - first), columns);
+        if (factor.type().isInteger()) {
+          Expression once = interval(call.getOperands().get(first), columns, level + 1);
+          return Expressions.call(Function.MULTIPLY, once, factor);
+        }
+      }
+    }
+    throw TableException.invalid("an interval must be a constant, or one times a whole number");
+  }
+
+  private static Expression add(String unit, Expression count, Expression time) {
+    return switch (unit) {
+      case "YEAR" -> Expressions.call(Function.ADD_MONTHS, time, times(count, 12));
+      case "QUARTER" -> Expressions.call(Function.ADD_MONTHS, time, times(count, 3));
+      case "MONTH" -> Expressions.call(Function.ADD_MONTHS, time, count);
+      case "WEEK" -> Expressions.call(Function.ADD_DAYS, time, times(count, 7));
+      case "DAY" -> Expressions.call(Function.ADD_DAYS, time, count);
+      default ->
+          Expressions.call(Function.ADD_MICROSECONDS, time, times(count, microseconds(unit)));
+    };
+  }
+
+  private static Expression times(Expression count, long factor) {
+    return Expressions.call(Function.MULTIPLY, count, Expressions.literal(factor));
+  }
+
+  /** How many whole units pass from one time to another. */
+  private static Expression difference(String unit, Expression from, Expression to) {
+    Expression all =
         Expressions.call(
             Function.SUBTRACT,
-            Expressions.cast(a.get(0), Type.TIMESTAMP),
-            Expressions.cast(a.get(1), Type.TIMESTAMP));
-    return Expressions.call(Function.QUOTIENT, micros, Expressions.literal(1000));
+            Expressions.cast(to, Type.TIMESTAMP),
+            Expressions.cast(from, Type.TIMESTAMP));
+    return Expressions.call(Function.QUOTIENT, all, Expressions.literal(microseconds(unit)));
+  }
+
+  private static long microseconds(String unit) {
+    return switch (unit) {
+      case "WEEK" -> 7 * Times.DAY_US;
+      case "DAY" -> Times.DAY_US;
+      case "HOUR" -> 3_600_000_000L;
+      case "MINUTE" -> 60_000_000;
+      case "SECOND" -> 1_000_000;
+      case "MILLISECOND" -> 1000;
+      case "MICROSECOND" -> 1;
+      default -> throw unsupported(unit);
+    };
   }
 }

@@ -2,104 +2,147 @@ package io.hydrion.table.sql;
 
 import io.hydrion.table.data.TableException;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.apache.calcite.plan.RelOptUtil;
 import org.apache.calcite.rel.RelHomogeneousShuttle;
 import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.core.Aggregate;
 import org.apache.calcite.rel.core.Correlate;
+import org.apache.calcite.rel.core.CorrelationId;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.JoinRelType;
 import org.apache.calcite.rel.core.Project;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexShuttle;
 import org.apache.calcite.rex.RexSubQuery;
+import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.util.ImmutableBitSet;
 
-/** Finds the subqueries that Calcite's usual rewriting into joins would answer wrongly. */
+/** Keeps from Calcite the subqueries that it would rewrite wrongly. */
 final class Subqueries {
-  private boolean needGeneralMethod;
-
   private Subqueries() {}
 
   /**
-   * Whether a plan has a window over correlated rows. That needs the general method of Neumann and
-   * Kemper (BTW 2015), whose plans have more joins.
+   * Rewrites the subqueries of a plan into forms that Calcite removes correctly.
    *
-   * @throws TableException for a subquery that neither method answers correctly
+   * @throws TableException for one that has no such form
    */
-  static boolean needGeneralMethod(RelNode plan) {
-    Subqueries subqueries = new Subqueries();
-    subqueries.visit(plan);
-    return subqueries.needGeneralMethod;
-  }
-
-  /**
-   * Turns LATERAL joins with an ungrouped aggregate into outer joins. The aggregate has one row
-   * even for no input, which Calcite overlooks in inner joins.
-   */
-  static RelNode keepEmptyAggregates(RelNode plan) {
+  static RelNode normalize(RelNode plan) {
     return plan.accept(
         new RelHomogeneousShuttle() {
           @Override
           public RelNode visit(RelNode original) {
             RelNode node = super.visit(original);
-            if (node instanceof Correlate join
-                && join.getJoinType() == JoinRelType.INNER
-                && hasOneRow(join.getRight())) {
-              RelNode outer =
-                  join.copy(
-                      join.getTraitSet(),
-                      join.getLeft(),
-                      join.getRight(),
-                      join.getCorrelationId(),
-                      join.getRequiredColumns(),
-                      JoinRelType.LEFT);
-              return RelOptUtil.createCastRel(outer, join.getRowType(), false);
-            }
-            return node;
+            List<RexNode> conditions =
+                node instanceof Filter filter
+                    ? RelOptUtil.conjunctions(filter.getCondition())
+                    : List.of();
+            return node.accept(
+                new RexShuttle() {
+                  @Override
+                  public RexNode visitSubQuery(RexSubQuery subquery) {
+                    check(subquery, conditions.contains(subquery));
+                    return normalize((RexSubQuery) super.visitSubQuery(subquery));
+                  }
+                });
           }
         });
   }
 
-  private static boolean startsFromOneRow(RelNode node) {
-    return hasOneRow(node) || (node.getInputs().size() == 1 && startsFromOneRow(node.getInput(0)));
-  }
-
-  private static boolean hasOneRow(RelNode node) {
-    return node instanceof Project project
-        ? hasOneRow(project.getInput())
-        : node instanceof Aggregate aggregate && aggregate.getGroupCount() == 0;
-  }
-
-  private void visit(RelNode node) {
-    needGeneralMethod |=
-        node instanceof Project project
-            && project.containsOver()
-            && !RelOptUtil.getVariablesUsed(project).isEmpty();
-    if (node instanceof Correlate join
-        && startsFromOneRow(join.getRight())
-        && !hasOneRow(join.getRight())) {
-      throw TableException.invalid(
-          "an aggregate without GROUP BY must be the last step of a LATERAL subquery");
+  /** For {@code <> SOME}, Calcite looks up columns by names that others may have too. */
+  private static RexNode normalize(RexSubQuery subquery) {
+    RelNode rows = normalize(subquery.rel);
+    if (!subquery.getOperator().equals(SqlStdOperatorTable.SOME_NE)) {
+      return subquery.clone(rows);
     }
-    List<RexNode> conditions =
-        node instanceof Filter filter ? RelOptUtil.conjunctions(filter.getCondition()) : List.of();
-    node.accept(
-        new RexShuttle() {
-          @Override
-          public RexNode visitSubQuery(RexSubQuery subquery) {
-            if (comparesNullableRows(subquery) && !conditions.contains(subquery)) {
-              throw TableException.invalid(
-                  "IN with several nullable columns must be a plain condition in WHERE: use"
-                      + " EXISTS");
-            }
-            visit(subquery.rel);
-            return super.visitSubQuery(subquery);
-          }
-        });
-    node.getInputs().forEach(this::visit);
+    return rows.getCluster()
+        .getRexBuilder()
+        .makeCall(
+            SqlStdOperatorTable.OR,
+            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_LT),
+            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_GT));
   }
 
-  private static boolean comparesNullableRows(RexSubQuery subquery) {
-    return subquery.getOperands().size() > 1 && subquery.getType().isNullable();
+  private static void check(RexSubQuery subquery, boolean isCondition) {
+    if (subquery.getOperands().size() < 2) {
+      return;
+    }
+    if (subquery.getKind() == SqlKind.SOME) {
+      throw TableException.invalid("ANY and ALL compare one column: use EXISTS");
+    }
+    if (subquery.getType().isNullable() && !isCondition) {
+      throw TableException.invalid(
+          "IN with several nullable columns must be a plain condition in WHERE: use EXISTS");
+    }
+  }
+
+  /**
+   * Whether Calcite's decorrelation, whose plans have fewer joins than those of {@link
+   * Decorrelator}, is right for all subqueries of a plan.
+   */
+  static boolean areSimple(RelNode plan) {
+    if (plan instanceof Correlate join) {
+      return areSimple(join.getLeft()) && isSimple(join);
+    }
+    return !(plan instanceof Aggregate groups && !hasPlainKeys(groups))
+        && plan.getInputs().stream().allMatch(Subqueries::areSimple);
+  }
+
+  /** Whether a subquery filters rows by the outer row, and then groups them at most once. */
+  private static boolean isSimple(Correlate join) {
+    RelNode rows = join.getRight();
+    while (rows instanceof Project project && isPlain(project)) {
+      rows = project.getInput();
+    }
+    if (rows instanceof Aggregate groups
+        && groups.getGroupSets().size() == 1
+        && (groups.getGroupCount() > 0 || join.getJoinType() == JoinRelType.LEFT)) {
+      rows = groups.getInput();
+    }
+    CorrelationId row = join.getCorrelationId();
+    if (!refersTo(row, rows)) {
+      return false;
+    }
+    while (rows instanceof Filter || (rows instanceof Project project && isPlain(project))) {
+      rows = rows.getInput(0);
+    }
+    return !(rows instanceof Correlate) && !refersTo(row, rows) && areSimple(rows);
+  }
+
+  /** Calcite drops constant keys anywhere in the plan, which makes a row of an empty input. */
+  private static boolean hasPlainKeys(Aggregate groups) {
+    return groups.getGroupSets().size() == 1
+        && (groups.getGroupCount() == 0
+            || groups.getGroupSet().intersects(variables(groups.getInput())));
+  }
+
+  /** The columns that are not computed from constants alone. */
+  private static ImmutableBitSet variables(RelNode node) {
+    if (node instanceof Project project) {
+      ImmutableBitSet inputs = variables(project.getInput());
+      return ImmutableBitSet.of(
+          IntStream.range(0, project.getProjects().size())
+              .filter(
+                  i -> RelOptUtil.InputFinder.bits(project.getProjects().get(i)).intersects(inputs))
+              .toArray());
+    }
+    return node instanceof Filter filter
+        ? variables(filter.getInput())
+        : ImmutableBitSet.range(node.getRowType().getFieldCount());
+  }
+
+  private static boolean isPlain(Project project) {
+    return !project.containsOver()
+        && project.getProjects().stream().noneMatch(RexUtil::containsCorrelation);
+  }
+
+  /** Whether an operator or its inputs refer to a row of an outer query. */
+  static boolean refersTo(CorrelationId row, RelNode node) {
+    RelOptUtil.VariableUsedVisitor used = new RelOptUtil.VariableUsedVisitor(null);
+    RelNode unused = node.accept(used);
+    return used.variables.contains(row)
+        || node.getInputs().stream().anyMatch(input -> refersTo(row, input));
   }
 }

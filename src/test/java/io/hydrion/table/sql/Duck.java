@@ -47,7 +47,7 @@ public final class Duck implements AutoCloseable {
     tables.put(name, table);
     StringBuilder columns = new StringBuilder();
     for (Column column : table.schema().columns()) {
-      columns.append(columns.isEmpty() ? "" : ", ").append(column.name()).append(' ');
+      columns.append(columns.isEmpty() ? "" : ", ").append(quoted(column.name())).append(' ');
       columns.append(
           switch (column.type().kind()) {
             case I32 -> "INTEGER";
@@ -67,11 +67,15 @@ public final class Duck implements AutoCloseable {
     Files.delete(file);
     for (Column column : table.schema().columns()) {
       if (column.type().kind() == Type.Kind.BYTES) {
-        String of = column.name();
+        String of = quoted(column.name());
         duck.execute(
             "ALTER TABLE " + name + " ALTER " + of + " TYPE BLOB USING encode(" + of + ")");
       }
     }
+  }
+
+  static String quoted(String name) {
+    return '"' + name + '"';
   }
 
   /** How many rows DuckDB finds. */
@@ -149,7 +153,7 @@ public final class Duck implements AutoCloseable {
 
   /** Numbers with the digits that both sides agree on, whatever their types. */
   private static String text(String value, boolean number) {
-    return number ? String.format(Locale.ROOT, "%.6e", Double.parseDouble(value)) : value;
+    return number ? String.format(Locale.ROOT, "%.6e", Double.parseDouble(value) + 0.0) : value;
   }
 
   @Override

@@ -6,9 +6,11 @@ import io.hydrion.table.data.Type.Kind;
 import java.math.BigDecimal;
 import java.time.LocalDate;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.regex.Pattern;
 
 /**
  * Random queries that mean the same to DuckDB and to us. Where both differ on purpose, a cast makes
@@ -33,6 +35,39 @@ final class RandomSql {
     "'%a%'", "'a%'", "'%c'", "'_'", "'%r%n%'", "'_a%'", "''", "'日__'", "'%'", "'%b!%%' ESCAPE '!'"
   };
 
+  /** Names that Calcite gives to columns of its own, keywords, and some that need quotes. */
+  static final List<String> NAMES =
+      List.of(
+          "c",
+          "d",
+          "m",
+          "i",
+          "c0",
+          "c1",
+          "ck",
+          "cs",
+          "dd",
+          "trueLiteral",
+          "$f0",
+          "$f1",
+          "EXPR$0",
+          "$cor0",
+          "w0$o0",
+          "rn",
+          "day",
+          "select",
+          "a b",
+          "a.b",
+          "ü");
+
+  private static final String[] DATE_UNITS = {"YEAR", "QUARTER", "MONTH", "WEEK", "DAY"};
+  private static final String[] TIME_UNITS = {"HOUR", "MINUTE", "SECOND"};
+  private static final String[] FRACTIONS = {"MILLISECOND", "MICROSECOND"};
+  private static final String[] COMPARISONS = {" = ", " <> ", " < ", " <= ", " > ", " >= "};
+
+  /** A piece of a query that each side spells in its own way: ours, then DuckDB's. */
+  private static final Pattern DIALECTS = Pattern.compile("«([^¦]*)¦([^»]*)»");
+
   private final Random random;
   private final Map<String, Table> tables;
   private int names;
@@ -47,7 +82,155 @@ final class RandomSql {
    *
    * @param isSorted whether every engine gives its rows in the same order
    */
-  record Query(String sql, boolean isSorted) {}
+  record Query(String sql, boolean isSorted) {
+    String ours() {
+      return DIALECTS.matcher(sql).replaceAll("$1");
+    }
+
+    String theirs() {
+      return DIALECTS.matcher(sql).replaceAll("$2");
+    }
+  }
+
+  private static String either(String ours, String theirs) {
+    return "«" + ours + "¦" + theirs + "»";
+  }
+
+  /** A query of nested functions. */
+  Query functions() {
+    names = 0;
+    Source from = table();
+    List<String> items = new ArrayList<>();
+    for (int i = 0; i < 6; i++) {
+      items.add(value(from.columns, 1 + random.nextInt(3)).sql);
+    }
+    return new Query("SELECT " + String.join(", ", items) + " FROM " + from.sql, false);
+  }
+
+  /** A query with subqueries that refer to its rows. The tables must have integers only. */
+  Query correlated() {
+    names = 0;
+    Source from = oneIn(4) ? cross(table(), table()) : table();
+    String select = "SELECT " + any(from.columns).sql;
+    String rest = " FROM " + from.sql;
+    List<Value> outer = from.columns;
+    String sql =
+        switch (random.nextInt(6)) {
+          case 0 -> select + ", " + scalar(outer) + rest;
+          case 1 -> select + ", " + predicate(outer) + ", " + predicate(outer) + rest;
+          case 2 ->
+              select
+                  + rest
+                  + " WHERE "
+                  + predicate(outer)
+                  + any(" AND ", " OR ")
+                  + predicate(outer);
+          case 3 -> select + ", z.v" + rest + ", LATERAL (" + rows(outer) + ") z";
+          default -> select + rest + " WHERE " + predicate(outer);
+        };
+    return new Query(sql, false);
+  }
+
+  private static Source cross(Source a, Source b) {
+    List<Value> both = new ArrayList<>(a.columns);
+    both.addAll(b.columns);
+    return new Source(a.sql + " CROSS JOIN " + b.sql, both);
+  }
+
+  private String predicate(List<Value> outer) {
+    String value = oneIn(8) ? "" + random.nextInt(3) : any(outer).sql;
+    return switch (random.nextInt(5)) {
+      case 0 -> any("EXISTS (", "NOT EXISTS (") + rows(outer) + ")";
+      case 1 -> value + any(" IN (", " NOT IN (") + rows(outer) + ")";
+      case 2 -> scalar(outer) + (oneIn(3) ? " IS NULL" : any(COMPARISONS) + value);
+      default -> value + any(COMPARISONS) + any("ANY (", "ALL (") + rows(outer) + ")";
+    };
+  }
+
+  private String scalar(List<Value> outer) {
+    if (oneIn(2)) {
+      return "(SELECT " + total("v") + " FROM (" + rows(outer) + ") " + name() + ")";
+    }
+    Source inner = table();
+    String select = "(SELECT " + total(any(inner.columns).sql) + " FROM " + inner.sql;
+    return select + " WHERE " + tie(inner, outer) + having() + ")";
+  }
+
+  private String total(String of) {
+    return any(
+            "COUNT(*)",
+            "COUNT(%s)",
+            "COUNT(DISTINCT %s)",
+            "MIN(%s)",
+            "MAX(%s)",
+            "SUM(%s)",
+            "COALESCE(MAX(%s), 1)",
+            "COUNT(*) + 1")
+        .formatted(of);
+  }
+
+  private String having() {
+    return oneIn(4) ? " HAVING COUNT(*)" + any(COMPARISONS) + random.nextInt(3) : "";
+  }
+
+  private String tie(Source inner, List<Value> outer) {
+    String own = any(inner.columns).sql;
+    return switch (random.nextInt(9)) {
+      case 0 -> own + any(COMPARISONS) + any(outer).sql;
+      case 1 -> own + " IS NOT DISTINCT FROM " + any(outer).sql;
+      case 2 -> "(" + tie(inner, outer) + any(" AND ", " OR ") + tie(inner, outer) + ")";
+      case 3 -> own + " > " + random.nextInt(3);
+      case 4 -> oneIn(2) ? predicate(cross(inner, new Source("", outer)).columns) : "TRUE";
+      default -> own + " = " + any(outer).sql;
+    };
+  }
+
+  /** A subquery with the column v, and any kind of grouping. */
+  private String rows(List<Value> outer) {
+    Source inner = table();
+    if (oneIn(6)) {
+      Source other = table();
+      String on = " ON " + any(inner.columns).sql + " = " + any(other.columns).sql;
+      String join = any(" JOIN ", " LEFT JOIN ", " FULL JOIN ") + other.sql + on;
+      inner = new Source(inner.sql + join, cross(inner, other).columns);
+    }
+    String a = any(inner.columns).sql;
+    String b = any(inner.columns.stream().filter(other -> !other.sql.equals(a)).toList()).sql;
+    String rest = " AS v FROM " + inner.sql + " WHERE " + tie(inner, outer);
+    String total = "SELECT " + total(any(inner.columns).sql) + rest;
+    return switch (random.nextInt(12)) {
+      case 0 -> "SELECT DISTINCT " + a + rest;
+      case 1 -> "SELECT " + a + " + " + any(outer).sql + rest;
+      case 2 -> "SELECT " + a + rest + " ORDER BY v LIMIT " + (1 + random.nextInt(2));
+      case 3 -> {
+        Source other = table();
+        String second = "SELECT " + any(other.columns).sql + " FROM " + other.sql;
+        String operation = any(" UNION ", " UNION ALL ", " EXCEPT ", " INTERSECT ");
+        yield "SELECT " + a + rest + operation + second + " WHERE " + tie(other, outer);
+      }
+      case 4 ->
+          "SELECT "
+              + any("RANK() OVER (ORDER BY ", "COUNT(*) OVER (PARTITION BY ")
+              + a
+              + ")"
+              + rest;
+      case 5, 6 -> total + any("", "", " GROUP BY ()") + having();
+      case 7, 8 -> (oneIn(3) ? "SELECT " + a + rest : total) + " GROUP BY " + a + having();
+      case 9 ->
+          (oneIn(3) ? "SELECT " + a + rest : total) + " GROUP BY " + groupings(a, b) + having();
+      default -> "SELECT " + a + rest;
+    };
+  }
+
+  private String groupings(String a, String b) {
+    return any(
+            "ROLLUP(%s, %s)",
+            "CUBE(%s, %s)",
+            "GROUPING SETS ((%s), (%s))",
+            "GROUPING SETS ((%s, %s), ())",
+            "%s, ROLLUP(%s)")
+        .formatted(a, b);
+  }
 
   Query query() {
     names = 0;
@@ -88,15 +271,17 @@ final class RandomSql {
       }
     } else {
       for (int i = 1 + random.nextInt(4); i > 0; i--) {
-        items.add(oneIn(6) ? window(from.columns) : value(from.columns, random.nextInt(3)));
+        items.add(oneIn(6) ? orElse(window(from.columns)) : value(from.columns, random.nextInt(3)));
       }
     }
     boolean isDistinct =
         shape == 4 && items.stream().allMatch(item -> item.isExact && !item.sql.contains(" OVER "));
     List<Value> columns = new ArrayList<>();
     List<String> selected = new ArrayList<>();
+    List<String> free = new ArrayList<>(NAMES);
+    Collections.shuffle(free, random);
     for (Value item : items) {
-      String name = name();
+      String name = Duck.quoted(free.removeLast());
       selected.add(item.sql + " AS " + name);
       columns.add(new Value(name, item.kind, item.isExact));
     }
@@ -108,7 +293,7 @@ final class RandomSql {
             + where
             + rest;
     if (depth > 0 && oneIn(10)) {
-      String operation = any("UNION ALL", "UNION", "INTERSECT", "EXCEPT");
+      String operation = any("UNION", "INTERSECT", "EXCEPT") + any("", " ALL");
       boolean isExact = columns.stream().allMatch(Value::isExact);
       sql += " " + (isExact ? operation : "UNION ALL") + " " + sql(columns);
     }
@@ -146,7 +331,7 @@ final class RandomSql {
     String alias = name();
     List<Value> columns = new ArrayList<>();
     for (var column : tables.get(name).schema().columns()) {
-      columns.add(new Value(alias + "." + column.name(), kind(column.type()), true));
+      columns.add(new Value(alias + "." + Duck.quoted(column.name()), kind(column.type()), true));
     }
     return new Source(name + " AS " + alias, columns);
   }
@@ -174,7 +359,7 @@ final class RandomSql {
       }
     }
     if (on.isEmpty()) {
-      return new Source(first.sql + " CROSS JOIN " + second.sql, both);
+      return cross(first, second);
     }
     if (oneIn(4)) {
       on.add(condition(both, 1, 0));
@@ -207,13 +392,17 @@ final class RandomSql {
       keys.add(key.sql);
     }
     for (int i = random.nextInt(4); i > 0; i--) {
-      items.add(aggregate(columns));
+      items.add(orElse(aggregate(columns)));
     }
     String having = "";
     if (oneIn(3)) {
       having = " HAVING COUNT(*) " + any(">", "<=", "<>") + " " + random.nextInt(5);
     } else if (oneIn(4)) {
       having = " HAVING MAX(" + exact(columns, 0).sql + ") IS NOT NULL";
+    }
+    if (keys.size() == 2 && !keys.getFirst().equals(keys.getLast()) && oneIn(3)) {
+      items.add(new Value("GROUPING(" + String.join(", ", keys) + ")", Kind.I64, true));
+      return " GROUP BY " + groupings(keys.getFirst(), keys.getLast()) + having;
     }
     return " GROUP BY " + String.join(", ", keys) + having;
   }
@@ -239,6 +428,12 @@ final class RandomSql {
   }
 
   // ---- windows
+
+  /** Shows whether a value is wrongly believed never to be NULL. */
+  private Value orElse(Value value) {
+    String other = "COALESCE(" + value.sql + ", " + literal(value.kind) + ")";
+    return oneIn(2) ? value : new Value(other, value.kind, value.isExact);
+  }
 
   /** A window function whose value does not depend on the order of equal rows. */
   private Value window(List<Value> columns) {
@@ -297,7 +492,9 @@ final class RandomSql {
       }
       case 7 -> {
         String text = ofKind(columns, Kind.TEXT);
-        yield text + any(" LIKE ", " NOT LIKE ") + any(PATTERNS);
+        yield oneIn(4)
+            ? any("STARTS_WITH(", "ENDS_WITH(") + text + ", " + literal(Kind.TEXT) + ")"
+            : text + any("", " NOT") + any(" LIKE ", " ILIKE ") + any(PATTERNS);
       }
       case 8 -> value.sql + " BETWEEN " + literal(value.kind) + " AND " + literal(value.kind);
       default -> {
@@ -353,7 +550,8 @@ final class RandomSql {
       case DECIMAL -> BigDecimal.valueOf(n, 2).toPlainString();
       case DATE -> "DATE '" + date + "'";
       case TIMESTAMP -> "TIMESTAMP '" + date + " 0" + (n & 3) + ":00:00'";
-      case TEXT -> any("'a'", "'abc'", "''", "'grün'", "'zebra'", "'the quick brown fox'", "'b'");
+      case TEXT ->
+          any("'a'", "'abc'", "''", "'grün'", "'zebra'", "'the quick brown fox'", "'a '", "' '");
       case BYTES -> "CAST(" + any("'a'", "'abc'", "'zebra'") + " AS VARBINARY)";
     };
   }
@@ -392,7 +590,13 @@ final class RandomSql {
     if (depth == 0) {
       return of;
     }
+    if (depth > 1 && of.isExact) {
+      return value(columns, value(columns, of, depth - 1, true), 1, isExact);
+    }
     String a = of.sql;
+    if (of.isNumber() && of.isExact && oneIn(5)) {
+      return math(a, isExact);
+    }
     if (oneIn(6)) {
       String other = oneIn(2) ? literal(of.kind) : ofKind(columns, of.kind);
       String[] choices = {
@@ -400,6 +604,7 @@ final class RandomSql {
         "CASE WHEN " + condition(columns, depth - 1, 0) + " THEN " + a + " END",
         "COALESCE(" + a + ", " + other + ")",
         "NULLIF(" + a + ", " + other + ")",
+        any("GREATEST(", "LEAST(") + a + ", " + other + ")",
       };
       return new Value(any(choices), of.kind, of.isExact);
     }
@@ -409,7 +614,11 @@ final class RandomSql {
             case 0 -> new Value("(" + a + " + " + random.nextInt(100) + ")", of.kind, true);
             case 1 -> new Value("(" + a + " - " + ofKind(columns, of.kind) + ")", of.kind, true);
             case 2 -> new Value("(" + a + " * " + random.nextInt(10) + ")", of.kind, true);
-            case 3 -> new Value("(" + a + " % " + random.nextInt(7) + ")", of.kind, true);
+            case 3 ->
+                new Value(
+                    any("(%s %% %d)", "MOD(%s, %d)").formatted(a, random.nextInt(7)),
+                    of.kind,
+                    true);
             case 4 -> new Value("(-" + a + ")", of.kind, true);
             case 5 -> new Value("ABS(" + a + ")", of.kind, true);
             case 6 -> new Value("CAST(" + a + " AS VARCHAR)", Kind.TEXT, true);
@@ -447,32 +656,28 @@ final class RandomSql {
                     : new Value("SQRT(ABS(" + a + "))", Kind.F64, false);
           };
       case TEXT ->
-          switch (random.nextInt(6)) {
+          switch (random.nextInt(9)) {
+            case 5 -> new Value("TRIM(" + a + ")", of.kind, true);
+            case 6 ->
+                new Value(
+                    "CONCAT(" + a + ", " + ofKind(columns, of.kind) + ", ' ')", of.kind, true);
+            case 7 ->
+                new Value(
+                    any("LEFT(", "RIGHT(") + a + ", " + (random.nextInt(9) - 4) + ")",
+                    of.kind,
+                    true);
             case 0 -> new Value("UPPER(" + a + ")", of.kind, true);
             case 1 -> new Value("LOWER(" + a + ")", of.kind, true);
-            case 2 -> new Value("CHAR_LENGTH(" + a + ")", Kind.I64, true);
+            case 2 -> new Value(any("CHAR_LENGTH(", "LENGTH(") + a + ")", Kind.I64, true);
             case 3 -> new Value("(" + a + " || " + ofKind(columns, of.kind) + ")", of.kind, true);
             case 4 -> new Value("REPLACE(" + a + ", 'a', 'oo')", of.kind, true);
             default -> {
-              String places = (1 + random.nextInt(3)) + ", " + random.nextInt(4);
-              yield new Value("SUBSTRING(" + a + ", " + places + ")", of.kind, true);
+              String places = random.nextInt(4) + any("", ", " + random.nextInt(4));
+              yield new Value(
+                  any("SUBSTRING(", "SUBSTR(") + a + ", " + places + ")", of.kind, true);
             }
           };
-      case DATE ->
-          switch (random.nextInt(4)) {
-            case 0 -> {
-              String unit = any("DAY", "MONTH", "YEAR");
-              String by = any(" + ", " - ") + "INTERVAL '" + random.nextInt(20) + "' " + unit;
-              yield new Value("CAST(" + a + by + " AS DATE)", of.kind, true);
-            }
-            case 1 -> new Value("CAST(" + a + " AS TIMESTAMP)", Kind.TIMESTAMP, true);
-            case 2 -> new Value("CAST(" + a + " AS VARCHAR)", Kind.TEXT, true);
-            default -> new Value(extract(a, "YEAR", "QUARTER", "MONTH", "DAY"), Kind.I64, true);
-          };
-      case TIMESTAMP ->
-          oneIn(2)
-              ? new Value("CAST(" + a + " AS DATE)", Kind.DATE, true)
-              : new Value(extract(a, "YEAR", "MONTH", "HOUR", "MINUTE"), Kind.I64, true);
+      case DATE, TIMESTAMP -> time(columns, of);
       case BOOL ->
           oneIn(2)
               ? new Value("(NOT " + a + ")", of.kind, true)
@@ -481,7 +686,62 @@ final class RandomSql {
     };
   }
 
-  private String extract(String from, String... units) {
-    return "EXTRACT(" + any(units) + " FROM " + from + ")";
+  /** The functions that give an F64. Where mathematics has a whole result, it must be that. */
+  private Value math(String a, boolean isExact) {
+    String digit = "ABS(CAST(" + a + " AS BIGINT) % 16)";
+    if (isExact || oneIn(2)) {
+      String whole = any("LOG10(POWER(10, %s))", "SQRT(POWER(%s, 2))", "LN(EXP(0 * %s))");
+      return new Value(any("FLOOR(", "CEIL(") + whole.formatted(digit) + ")", Kind.F64, true);
+    }
+    String call = any("SQRT(%s)", "EXP(%s)", "LN(%s)", "LOG10(%s)", "POWER(%s, -1.5)");
+    return new Value(call.formatted(digit + " + 0.5"), Kind.F64, false);
+  }
+
+  private Value time(List<Value> columns, Value of) {
+    String a = of.sql;
+    boolean isWithinDay = oneIn(2);
+    String unit = any(isWithinDay ? TIME_UNITS : DATE_UNITS);
+    String anyUnit = isWithinDay && oneIn(3) ? any(FRACTIONS) : unit;
+    Kind shifted = isWithinDay ? Kind.TIMESTAMP : of.kind;
+    String count = "(" + ofKind(columns, Kind.I64) + " % 90)";
+    return switch (random.nextInt(9)) {
+      case 0 -> {
+        String time = isWithinDay ? "CAST(" + a + " AS TIMESTAMP)" : a;
+        String interval = either("INTERVAL '%d' %s", "INTERVAL '%d %s'");
+        int n = random.nextInt(90);
+        String by =
+            interval.formatted(n, unit, n, unit) + (isWithinDay ? any("", " * " + count) : "");
+        yield typed("(" + time + any(" + ", " - ") + by + ")", shifted);
+      }
+      case 1, 2 -> {
+        String start = either("TIMESTAMPADD(" + anyUnit + ", ", "(INTERVAL '1 " + anyUnit + "' * ");
+        yield typed(start + count + either(", ", " + ") + a + ")", shifted);
+      }
+      case 3 -> {
+        String fixed = isWithinDay ? anyUnit : any("DAY", "WEEK");
+        String start = either("TIMESTAMPDIFF(" + fixed, "DATE_SUB('" + fixed + "'");
+        String other = ofKind(columns, oneIn(2) ? Kind.DATE : Kind.TIMESTAMP);
+        yield new Value("(" + start + ", " + a + ", " + other + ") % 100000)", Kind.I64, true);
+      }
+      case 4 -> typed("DATE_TRUNC('" + unit + "', " + a + ")", Kind.TIMESTAMP);
+      case 5 -> {
+        String day = of.kind == Kind.DATE ? any(DATE_UNITS) : unit;
+        String start = either("FLOOR(", "DATE_TRUNC('" + day + "', ");
+        yield typed(start + a + either(" TO " + day, "") + ")", of.kind);
+      }
+      case 6 -> {
+        Kind other = of.kind == Kind.DATE ? any(List.of(Kind.TIMESTAMP, Kind.TEXT)) : Kind.DATE;
+        yield new Value("CAST(" + a + " AS " + other + ")", other, true);
+      }
+      default -> {
+        String field = unit.equals("WEEK") ? "ISODOW" : unit;
+        yield new Value("EXTRACT(" + field + " FROM " + a + ")", Kind.I64, true);
+      }
+    };
+  }
+
+  /** A time to which DuckDB may give another type than we do. */
+  private static Value typed(String sql, Kind kind) {
+    return new Value(either("", "CAST(") + sql + either("", " AS " + kind + ")"), kind, true);
   }
 }

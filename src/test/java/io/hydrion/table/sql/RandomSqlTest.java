@@ -2,9 +2,13 @@ package io.hydrion.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.table.Column;
 import io.hydrion.table.RandomTables;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import io.hydrion.testing.TestEffort;
 import java.io.IOException;
 import java.sql.SQLException;
@@ -12,62 +16,111 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Random queries of random tables, whose answers DuckDB gives on the same rows. */
 class RandomSqlTest {
-  private static final int[] SIZES = {0, 1, 40, 150, 2500};
-  private static final int QUERIES = 30;
+  /** Calcite gives these names to subqueries. */
+  private static final List<String> TABLES = List.of("q", "q1", "dt", "dt1", "ct1");
 
   @Test
-  void randomQueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+  void queries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+    compare(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
+  }
+
+  @Test
+  void functions_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+    compare(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
+  }
+
+  @Test
+  void correlatedSubqueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+    compare(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
+  }
+
+  private static Schema schema(Random random, List<Type> types) {
+    List<String> names = new ArrayList<>(RandomSql.NAMES);
+    Collections.shuffle(names, random);
+    Schema.Builder schema = Schema.builder();
+    types.forEach(type -> schema.add(names.removeLast(), type, random.nextBoolean()));
+    return schema.build();
+  }
+
+  private static List<Table> anyTypes(Random random, int... sizes) {
+    RandomTables values = new RandomTables(random);
+    List<Table> tables = new ArrayList<>();
+    for (int size : sizes) {
+      List<Type> types =
+          values.schema(2 + random.nextInt(7)).columns().stream().map(Column::type).toList();
+      tables.add(values.fill(Table.empty(schema(random, types)), size));
+    }
+    return tables;
+  }
+
+  /** Few distinct values, so that rows have none, one or several matches. */
+  private static List<Table> integers(Random random, int... sizes) {
+    List<Table> tables = new ArrayList<>();
+    for (int size : sizes) {
+      Schema schema = schema(random, List.of(Type.I64, Type.I64, Type.I32));
+      Rows rows = new Rows(schema);
+      for (int cell = 0; cell < 3 * size; cell++) {
+        boolean isNull = schema.columns().get(cell % 3).nullable() && random.nextInt(4) == 0;
+        rows.column(cell % 3).appendValue(isNull ? null : (Object) random.nextLong(5));
+      }
+      tables.add(Table.empty(schema).with(rows));
+    }
+    return tables;
+  }
+
+  private static void compare(
+      int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables)
+      throws IOException, SQLException {
     // The build always asks the same; whoever wants more effort also wants other queries.
     long first = TestEffort.times(1) == 1 ? 1 : System.nanoTime();
     long seed = Long.getLong("hydrion.table.seed", first);
     System.out.println("RandomSqlTest seed " + seed);
+    List<String> wrong = new ArrayList<>();
+    int rounds = TestEffort.times(3);
     int compared = 0;
-    int all = 0;
-    for (int round = 0; round < TestEffort.times(3); round++) {
+    for (int round = 0; round < rounds; round++) {
       // So that a failure of any round can be repeated as the first one.
       Random random = new Random(seed + round);
       try (Duck duck = new Duck()) {
-        RandomTables tables = new RandomTables(random);
-        for (int i = 0; i < SIZES.length; i++) {
-          Table table = Table.empty(tables.schema(2 + random.nextInt(7)));
-          table = tables.fill(table, SIZES[i]);
-          duck.add("t" + i, table);
+        for (Table table : tables.apply(random)) {
+          duck.add(TABLES.get(duck.tables.size()), table);
         }
-        RandomSql queries = new RandomSql(random, duck.tables);
-        for (int i = 0; i < QUERIES; i++) {
-          all++;
-          compared += compare(duck, queries.query(), "seed " + (seed + round) + ", ");
+        RandomSql generator = new RandomSql(random, duck.tables);
+        for (int i = 0; i < count; i++) {
+          RandomSql.Query query = queries.apply(generator);
+          try {
+            compared += isCompared(duck, query) ? 1 : 0;
+          } catch (AssertionError | TableException e) {
+            wrong.add("seed " + (seed + round) + ": " + query.ours() + "\n" + e.getMessage());
+          }
         }
       }
     }
-    assertThat(compared).isGreaterThan(all * 9 / 10);
+    assertThat(wrong).isEmpty();
+    assertThat(compared).isGreaterThan(rounds * count * 9 / 10);
   }
 
-  /** Compares two answers; 0: a number was beyond DuckDB's types. */
-  private static int compare(Duck duck, RandomSql.Query query, String seed) {
-    String what = seed + query.sql();
+  /** False: a number was beyond DuckDB's types, or DuckDB has crashed. */
+  private static boolean isCompared(Duck duck, RandomSql.Query query) {
     List<String> expected;
-    try {
-      expected = new ArrayList<>(duck.expected(query.sql()));
-    } catch (SQLException e) {
-      assertThat(e.getMessage()).as(what).contains("Out of Range");
-      return 0;
-    }
     List<String> actual;
     try {
-      actual = new ArrayList<>(duck.actual(query.sql()));
-    } catch (TableException e) {
-      throw new AssertionError(what, e);
+      expected = new ArrayList<>(duck.expected(query.theirs()));
+      actual = new ArrayList<>(duck.actual(query.ours()));
+    } catch (SQLException e) {
+      assertThat(e.getMessage()).containsAnyOf("Out of Range", "INTERNAL Error", "FATAL Error");
+      return false;
     }
     if (!query.isSorted()) {
       Collections.sort(expected);
       Collections.sort(actual);
     }
-    assertThat(actual).as(what).isEqualTo(expected);
-    return 1;
+    assertThat(actual).isEqualTo(expected);
+    return true;
   }
 }

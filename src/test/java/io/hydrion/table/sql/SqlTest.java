@@ -255,6 +255,17 @@ class SqlTest {
         "SELECT id, task FROM people, tasks WHERE (id = person AND kind = 'a' AND rank = 3) OR (id"
             + " = person AND kind = 'b' AND boss IN (1, 2))",
         "SELECT id, task FROM people, tasks WHERE (kind = 'a' AND rank = 3) OR boss = 2",
+        "WITH t(a, c) AS (VALUES (1, 5), (2, 0)) SELECT a FROM t WHERE a = ALL (SELECT MIN(a) FROM"
+            + " t)",
+        "SELECT id = ALL (SELECT task FROM nothing), id = ALL (SELECT 2) FROM people",
+        "SELECT COALESCE(LAG(NULLIF(id, 1), 1, 0) OVER (ORDER BY id), -1) FROM people",
+        "SELECT LEAD(name, 1, 'x') OVER (ORDER BY id) IS NULL FROM people",
+        "SELECT FLOOR(LOG10(1000))",
+        "SELECT EXISTS (SELECT 1 FROM nothing), (SELECT MAX(task) FROM tasks WHERE person = id)"
+            + " FROM people",
+        "SELECT (SELECT MAX(task) FROM tasks WHERE person = id OR TRUE) FROM people",
+        "SELECT x FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = id LIMIT 1)",
+        "SELECT seen + INTERVAL '1.5' SECOND, seen - INTERVAL '36' HOUR FROM people",
       })
   void statement_givesTheAnswerOfDuckDb(String sql) throws SQLException {
     List<String> actual = new ArrayList<>(duck.actual(sql));
@@ -273,6 +284,16 @@ class SqlTest {
                 "SELECT FLOOR(born TO MONTH), FLOOR(born TO YEAR), FLOOR(born TO QUARTER),"
                     + " TIMESTAMPDIFF(DAY, born, DATE '2000-06-25') FROM people WHERE id = 4"))
         .containsExactly("1999-06-01|1999-01-01|1999-04-01|3.760000e+02|");
+  }
+
+  @Test
+  void timestampAdd_keepsUnitsBelowADay() {
+    assertThat(
+            duck.actual(
+                "SELECT TIMESTAMPADD(HOUR, 2, TIMESTAMP '2024-01-01 10:00:00'),"
+                    + " TIMESTAMPADD(SQL_TSI_MICROSECOND, -1, DATE '2024-01-01'),"
+                    + " TIMESTAMP '2024-01-01 10:00:00' + INTERVAL '1 2' DAY TO HOUR"))
+        .containsExactly("2024-01-01 12:00:00|2023-12-31 23:59:59.999999|2024-01-02 12:00:00|");
   }
 
   @Test
@@ -302,6 +323,10 @@ class SqlTest {
       },
       {"SELECT id FROM people" + " EXCEPT ALL SELECT 1".repeat(40), "deeper than 250"},
       {doubling.toString(), "too complex"},
+      {
+        "SELECT 1" + " FROM tasks WHERE 1 = ALL (SELECT 1".repeat(30) + ")".repeat(30),
+        "too complex"
+      },
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
       {"SELECT 1 FROM people GROUP BY CUBE(" + "id, ".repeat(30) + "id)", "256 ways"},
       {"SELECT id" + " ".repeat(Sql.LENGTH_MAX), "at most 65536 characters"},
@@ -391,10 +416,15 @@ class SqlTest {
       {"SELECT id FROM", "line 1, column 11"},
       {"SELECT (boss, rank) IN (SELECT boss, rank FROM people) FROM people", "use EXISTS"},
       {"SELECT id FROM people WHERE (boss, rank) NOT IN (SELECT 1, task FROM tasks)", "use EXISTS"},
-      {
-        "SELECT x FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = id LIMIT 1)",
-        "last step"
-      },
+      {"SELECT (id, id) < ANY (SELECT task, task FROM tasks) FROM people", "one column"},
+      {"SELECT TIMESTAMPADD(NANOSECOND, 1, seen) FROM people", "NANOSECOND"},
+      {"SELECT TIMESTAMPDIFF(MONTH, born, seen) FROM people", "MONTH"},
+      {"SELECT seen + INTERVAL '0.0001' SECOND FROM people", "milliseconds"},
+      {"SELECT seen + INTERVAL '1' DAY * 1.5 FROM people", "whole number"},
+      {"SELECT born + INTERVAL '1 2' DAY TO HOUR FROM people", "TIMESTAMP"},
+      {"SELECT COUNT(*) FROM tasks t GROUP BY ROLLUP(kind, t.KIND)", "repeat a key"},
+      {"SELECT INTERVAL '1' DAY", "added to a time"},
+      {"SELECT CAST((seen - seen) DAY AS INT) FROM people", "added to a time"},
       {"SELECT DATE_TRUNC('age', born) FROM people", "the unit must be"},
       {"SELECT DATE_TRUNC(name, born) FROM people", "the unit must be"},
       {"SELECT LEAST(id" + ", id".repeat(16) + ") FROM people", "1 to 16 arguments"},
