@@ -508,6 +508,8 @@ public final class Directives {
       integer("events-sync-interval", 1, 60_000, 10).immutable().hiddenName();
   public static final Directive<Long> EVENTS_SYNC_BYTES =
       bytes("events-sync-bytes", 1, LONG_MAX, 4 * MIB).immutable().hiddenName();
+  public static final Directive<Integer> TABLE_QUERY_TIMEOUT_MAX =
+      integer("table-query-timeout-max", 1, INT_MAX, 300_000).hiddenName();
 
   // ---- replication
 

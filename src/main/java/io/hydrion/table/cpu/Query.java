@@ -15,6 +15,7 @@ public final class Query {
   private final long timeoutNs;
   private final long startNs;
   private volatile boolean cancelled;
+  private volatile boolean hasStarted;
   private int batchRows = Scratch.ROWS;
 
   /**
@@ -43,6 +44,24 @@ public final class Query {
   /** Makes the query fail soon, from any thread. */
   public void cancel() {
     cancelled = true;
+  }
+
+  /** Records that the query no longer waits for a thread. */
+  public void start() {
+    hasStarted = true;
+  }
+
+  public boolean hasStarted() {
+    return hasStarted;
+  }
+
+  public long elapsedMillis() {
+    return (clock.nanos() - startNs) / 1_000_000;
+  }
+
+  /** Whether {@link #check} throws. */
+  public boolean mustStop() {
+    return cancelled || clock.nanos() - startNs > timeoutNs;
   }
 
   /** Throws if the query must stop. Called at least once per batch. */

@@ -92,6 +92,9 @@ public final class TableAccess {
   static <T> void await(
       TableService tables, Request request, Query query, Callable<T> task, Finish<T> finish) {
     MemoryCheck.forWaiting(request);
-    new WaitingTask<>(tables, query, task, finish).begin(request);
+    // Only queries have movable keys. One with INTO may run as long as any other.
+    boolean isChange =
+        request.hasFlag(CommandFlags.WRITE) && !request.hasFlag(CommandFlags.MOVABLEKEYS);
+    new WaitingTask<>(tables, query, isChange, task, finish).begin(request);
   }
 }

@@ -1,11 +1,13 @@
 package io.hydrion.table.service;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.table.service.TableAccess.refusing;
 
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
+import io.hydrion.config.Directives;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -150,6 +152,10 @@ public final class TableCommands {
             .summary("Adds rows to a table, all or none.")
             .event("table.insert")
             .run(refusing(TableChanges::insert)),
+        row("TABLE.KILL", 2, "table", SINCE, ADMIN | NOSCRIPT, "id:integer")
+            .complexity("O(1)")
+            .summary("Cancels a query.")
+            .run(tables.running::kill),
         row(
                 "TABLE.LOAD",
                 -5,
@@ -174,6 +180,10 @@ public final class TableCommands {
             .summary("Keeps a table on the GPU, or leaves it to the server where it lies.")
             .event("table.pin")
             .run(refusing(TableChanges::pin)),
+        row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT, "")
+            .complexity("O(N), N = queries")
+            .summary("Lists the queries that run or wait for a thread.")
+            .run(tables.running::list),
         querying("TABLE.QUERY", -3, STAGES)
             .event("table.query")
             .complexity("by its stages")
@@ -507,7 +517,8 @@ public final class TableCommands {
       TableStages stages,
       Answer<T> answer,
       TableAccess.Finish<T> finish) {
-    Query query = tables.query(stages.timeoutMillis());
+    long millisMax = request.settings().get(Directives.TABLE_QUERY_TIMEOUT_MAX);
+    Query query = tables.query(Math.min(stages.timeoutMillis(), millisMax));
     TableAccess.await(
         tables,
         request,

@@ -11,10 +11,12 @@ import io.hydrion.time.Clock;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The threads, the memory and the GPU for queries, created by the first query. Thread-safe. */
@@ -22,6 +24,9 @@ public final class TableService implements AutoCloseable {
   private static final int WAITING_MAX = 1024;
   private static final int IDLE_SECONDS = 10;
   private static final long CLOSE_MILLIS_MAX = 1000;
+
+  /** How often a waiting command looks at its client and its timeout. */
+  private static final long CHECK_MILLIS = 50;
 
   /** Makes room on the heap for a waiting command, by eviction if need be. */
   public interface Reclaim {
@@ -33,6 +38,7 @@ public final class TableService implements AutoCloseable {
   }
 
   final Reclaim reclaim;
+  final RunningQueries running = new RunningQueries();
   private final Clock clock;
   private final MemoryBudget budget;
 
@@ -102,26 +108,39 @@ public final class TableService implements AutoCloseable {
   /**
    * Runs a task for a query on a thread for queries and waits for it; an interrupt ends the query.
    *
+   * @param isWanted is asked periodically; false cancels the query
    * @throws TableException when the query fails, or too many wait
    */
-  public <T> T run(Query query, Callable<T> task) {
-    Future<T> result;
+  <T> T run(Query query, Callable<T> task, BooleanSupplier isWanted) {
+    FutureTask<T> result =
+        new FutureTask<>(
+            () -> {
+              try {
+                query.check();
+                query.start();
+                return task.call();
+              } finally {
+                query.memory().releaseAll();
+              }
+            });
     try {
-      result =
-          pool.submit(
-              () -> {
-                try {
-                  query.check();
-                  return task.call();
-                } finally {
-                  query.memory().releaseAll();
-                }
-              });
+      pool.execute(result);
     } catch (RejectedExecutionException e) {
       throw new TableException(TableException.Reason.CANCELLED, "too many queries are waiting");
     }
     try {
-      return result.get();
+      while (true) {
+        try {
+          return result.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+          if (!isWanted.getAsBoolean()) {
+            query.cancel();
+          }
+          if (query.mustStop() && pool.remove(result)) {
+            result.run(); // fails at once
+          }
+        }
+      }
     } catch (InterruptedException e) {
       query.cancel();
       Thread.currentThread().interrupt();

@@ -20,6 +20,7 @@ final class WaitingTask<T> {
 
   private final TableService tables;
   private final Query query;
+  private final boolean isChange;
   private final Callable<T> task;
   private final TableAccess.Finish<T> finish;
 
@@ -31,7 +32,16 @@ final class WaitingTask<T> {
 
   private boolean hasRoom;
 
-  WaitingTask(TableService tables, Query query, Callable<T> task, TableAccess.Finish<T> finish) {
+  /**
+   * @param isChange whether it completes without its client, as other writes do
+   */
+  WaitingTask(
+      TableService tables,
+      Query query,
+      boolean isChange,
+      Callable<T> task,
+      TableAccess.Finish<T> finish) {
+    this.isChange = isChange;
     this.tables = tables;
     this.query = query;
     this.task = task;
@@ -40,12 +50,17 @@ final class WaitingTask<T> {
 
   void begin(Request request) {
     CompletableFuture<T> done = new CompletableFuture<>();
+    RunningQueries.Entry entry = tables.running.describe(request, query);
     request.await(
         () -> {
+          tables.running.add(entry);
           try {
-            done.complete(tables.run(query, this::call));
+            done.complete(
+                tables.run(query, this::call, () -> isChange || !entry.session().isClosing()));
           } catch (TableException e) {
             done.completeExceptionally(e);
+          } finally {
+            tables.running.remove(entry);
           }
         },
         TableAccess.refusing((again, out) -> finish(again, out, done)));
