@@ -71,6 +71,11 @@ public final class Reimport {
     /** The cluster's numbers for those of the file's stores, found by name; -1: it has none. */
     private final Map<Integer, Integer> databases = new HashMap<>();
 
+    /** The command for the events so far of an append that has several. */
+    private final List<Object> appending = new ArrayList<>();
+
+    private int appendingCount;
+
     Sender(CommandRouter router) {
       this.router = router;
     }
@@ -145,11 +150,20 @@ public final class Reimport {
           event.hasId()
               ? event.idBytes()
               : "set-aside-" + event.timeMillis() + "-" + event.version();
-      List<Object> words = new ArrayList<>(List.of("EVENT.APPEND", stream, event.data(), "ID", id));
-      if (event.typeBytes().length > 0) {
-        words.addAll(List.of("TYPE", event.typeBytes()));
+      EventRecord.Content content = event.content();
+      appending.addAll(appendingCount++ == 0 ? List.of("EVENT.APPEND", stream) : List.of("EVENT"));
+      appending.addAll(List.of(content.data(), "ID", id, "TYPE", content.type()));
+      if (content.metadata().length > 0) {
+        appending.addAll(List.of("METADATA", content.metadata()));
       }
-      router.add(0, stream, reply -> events++, words.toArray());
+      if (event.isContinued()) {
+        return;
+      }
+      int count = appendingCount;
+      // If the cluster has some of the ids, the client has repeated the append there.
+      router.attempt(0, stream, "DUPLICATEID ", reply -> events += count, appending.toArray());
+      appending.clear();
+      appendingCount = 0;
       router.flush(); // or the next one would overtake it if it is turned away
     }
   }

@@ -12,6 +12,9 @@ public final class AppendException extends RuntimeException {
     STREAM_EXISTS,
     /** A stream was expected, and there is none. */
     STREAM_NOT_FOUND,
+    /** The stream has had some of the ids of an append, but not all, or the append repeats one. */
+    DUPLICATE_ID,
+
     /** Too much is waiting to be written: try again later. Nothing was appended. */
     BUSY,
     /** The write failed, for example because the disk is full. Nothing was appended. */

@@ -12,8 +12,10 @@ package io.hydrion.event;
  * @param type the type as appended
  * @param timeMillis when it was appended, in ms since the epoch
  * @param data the data as appended; the reader owns the array
- * @param isDeletion whether this marks the deletion of the stream; visible only to readers that
- *     include deleted events
+ * @param metadata the metadata as appended
+ * @param isDeletion whether this marks the deletion of the stream; visible to subscribers, and to
+ *     readers of all events that include deleted ones. For subscribers of one stream, a deletion
+ *     has the position -1 and the time 0.
  */
 @SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record Event(
@@ -24,7 +26,13 @@ public record Event(
     String type,
     long timeMillis,
     byte[] data,
+    String metadata,
     boolean isDeletion) {
   /** The maximum data size of an event or a snapshot, in bytes. */
   public static final int DATA_MAX = 16 << 20;
+
+  /** Where to continue after this event: a position among all events, else a version. */
+  public long next(boolean isOfAll) {
+    return isOfAll ? position + 1 : isDeletion ? version : version + 1;
+  }
 }

@@ -7,6 +7,15 @@ package io.hydrion.event;
  *     that may be appended any number of times
  * @param type the application-defined event type; may be empty
  * @param data up to {@link Event#DATA_MAX} bytes, opaque to the store
+ * @param metadata text about the event, such as JSON with a correlation id; may be empty
  */
 @SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
-public record NewEvent(String id, String type, byte[] data) {}
+public record NewEvent(String id, String type, byte[] data, String metadata) {
+  /** How many events one append may have. */
+  public static final int COUNT_MAX = 10_000;
+
+  /** An event without metadata. */
+  public NewEvent(String id, String type, byte[] data) {
+    this(id, type, data, "");
+  }
+}

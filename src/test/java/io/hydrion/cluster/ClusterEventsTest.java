@@ -78,6 +78,20 @@ class ClusterEventsTest extends TwoNodes {
   }
 
   @Test
+  void severalEventsWithMetadata_areAppendedThroughAnyNode() {
+    for (Hydrion node : List.of(first, second)) {
+      String json =
+          "{\"events\":[{\"eventId\":\"%1$s-1\"},{\"eventId\":\"%1$s-2\",\"metadata\":\"m\"}]}"
+              .formatted(node == first ? "x" : "y");
+      send(request(node, "/streams/a").POST(HttpRequest.BodyPublishers.ofString(json)));
+    }
+    for (Hydrion node : List.of(first, second)) {
+      assertThat(send(request(node, "/streams/a"))).containsSubsequence("x-1", "x-2", "y-1", "y-2");
+      assertThat(send(request(node, "/streams/a?from=3"))).contains("\"metadata\":\"m\"");
+    }
+  }
+
+  @Test
   void anyNode_servesAllStreams_andMergesThem() {
     append(first, "a", 0);
     append(second, "a", 1);

@@ -95,7 +95,7 @@ class ClusterSetAsideTest extends TwoNodes {
         "RPUSH {b}list x y",
         "HSETEX {b}hash EX 100000 FIELDS 1 f v",
         "SET {b}brief v EX 100000",
-        "EVENT.APPEND {b}s lost TYPE t");
+        "EVENT.APPEND {b}s lost TYPE t EVENT too METADATA m");
     awaitSync(first);
     call(replica, "EVENT.APPEND {b}s later");
     assertThat(files(first)).singleElement().asString().endsWith("-full-sync.rdb");
@@ -104,7 +104,7 @@ class ClusterSetAsideTest extends TwoNodes {
         .contains(first.port() + " has set data aside");
 
     assertThat(run(second, "hydrion cluster reimport FILE", file))
-        .contains("restored: 3.", "has them: 1.", "sent: 1.", "exit 0");
+        .contains("restored: 3.", "has them: 1.", "sent: 2.", "exit 0");
     assertThat(call(replica, "GET b")).isEqualTo("old");
     assertThat(call(replica, "LRANGE {b}list 0 -1")).isEqualTo("[x, y]");
     assertThat(call(replica, "TTL {b}brief")).matches("\\d{5,6}");
@@ -113,11 +113,11 @@ class ClusterSetAsideTest extends TwoNodes {
     call(replica, "RPUSH {b}list z");
     assertThat(
             run(second, "hydrion cluster reimport FILE --replace --match PATTERN", file, "*[bs]"))
-        .contains("restored: 1.", "sent: 1.");
+        .contains("restored: 1.", "sent: 2.");
     assertThat(call(replica, "GET b")).isEqualTo("new");
     assertThat(call(replica, "LLEN {b}list")).isEqualTo("3");
     assertThat(call(replica, "EVENT.READ {b}s"))
-        .containsSubsequence("shared", "later", "lost")
+        .containsSubsequence("shared", "later", "lost", "metadata, m, data, too")
         .containsOnlyOnce("lost")
         .containsOnlyOnce("shared");
   }

@@ -37,6 +37,7 @@ final class AppendStream {
 
   private List<Promise<AppendResult>> waiting = new ArrayList<>();
   private int bytes;
+  private int count;
   private final Deque<Batch> full = new ArrayDeque<>();
   private boolean isSendingSoon;
   private @Nullable Call call;
@@ -72,19 +73,26 @@ final class AppendStream {
     this.opener = opener;
   }
 
-  Future<AppendResult> append(String stream, NewEvent event, long expectedVersion) {
-    Bytes.requireUnicode(event.id());
-    Bytes.requireUnicode(event.type());
-    Proto.AppendRequest append = EventMessages.of(stream, event, expectedVersion);
+  Future<AppendResult> append(String stream, List<NewEvent> all, long expectedVersion) {
+    for (NewEvent event : all) {
+      Bytes.requireUnicode(event.id());
+      Bytes.requireUnicode(event.type());
+      Bytes.requireUnicode(event.metadata());
+    }
+    Proto.AppendRequest append = EventMessages.of(stream, all, expectedVersion);
     int size = append.getSerializedSize();
     if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // would end the call for all others
       throw new IllegalArgumentException("an event of more than " + Event.DATA_MAX + " bytes");
     }
+    if (count + all.size() > EventMessages.EVENTS_MAX) {
+      endBatch();
+    }
+    count += all.size();
     Promise<AppendResult> promise = Promise.promise();
     events.add(append);
     waiting.add(promise);
     bytes += size;
-    if (bytes >= BATCH_BYTES || events.size() == EventMessages.EVENTS_MAX) {
+    if (bytes >= BATCH_BYTES) {
       endBatch();
     }
     if (!isSendingSoon) {
@@ -100,6 +108,7 @@ final class AppendStream {
       events = new ArrayList<>();
       waiting = new ArrayList<>();
       bytes = 0;
+      count = 0;
     }
   }
 

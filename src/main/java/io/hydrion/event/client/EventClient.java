@@ -145,8 +145,22 @@ public abstract sealed class EventClient implements AutoCloseable
    */
   public final CompletableFuture<AppendResult> append(
       String stream, NewEvent event, long expectedVersion) {
+    return append(stream, List.of(event), expectedVersion);
+  }
+
+  /**
+   * Appends several events to a stream: all or none.
+   *
+   * @see EventStore#append(String, List, long)
+   */
+  public final CompletableFuture<AppendResult> append(
+      String stream, List<NewEvent> events, long expectedVersion) {
     String name = named(stream);
-    return call(() -> send(name, event, expectedVersion));
+    List<NewEvent> all = List.copyOf(events);
+    if (all.isEmpty() || all.size() > NewEvent.COUNT_MAX) {
+      throw new IllegalArgumentException("an append has 1 to " + NewEvent.COUNT_MAX + " events");
+    }
+    return call(() -> send(name, all, expectedVersion));
   }
 
   /**
@@ -253,7 +267,7 @@ public abstract sealed class EventClient implements AutoCloseable
 
   // ---- implemented separately for HTTP and gRPC
 
-  abstract Future<AppendResult> send(String stream, NewEvent event, long expectedVersion);
+  abstract Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion);
 
   abstract Future<AppendResult> sendDelete(String stream, long expectedVersion);
 

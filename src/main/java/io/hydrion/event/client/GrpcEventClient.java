@@ -159,8 +159,8 @@ final class GrpcEventClient extends EventClient {
   // ---- the store
 
   @Override
-  Future<AppendResult> send(String stream, NewEvent event, long expectedVersion) {
-    return appends.append(stream, event, expectedVersion);
+  Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion) {
+    return appends.append(stream, events, expectedVersion);
   }
 
   @Override

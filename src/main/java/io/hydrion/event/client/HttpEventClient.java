@@ -161,6 +161,7 @@ final class HttpEventClient extends EventClient {
         json.path("eventType").asText(),
         json.path("time").asLong(),
         data(json),
+        json.path("metadata").asText(),
         json.path("deleted").asBoolean());
   }
 
@@ -188,13 +189,15 @@ final class HttpEventClient extends EventClient {
   // ---- the store
 
   @Override
-  Future<AppendResult> send(String stream, NewEvent event, long expectedVersion) {
-    ObjectNode body =
-        JSON.createObjectNode()
-            .put("eventId", event.id())
-            .put("eventType", event.type())
-            .put("data", event.data())
-            .put("expectedVersion", expectedVersion);
+  Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion) {
+    ObjectNode body = JSON.createObjectNode().put("expectedVersion", expectedVersion);
+    for (NewEvent event : events) {
+      (events.size() == 1 ? body : body.withArrayProperty("events").addObject())
+          .put("eventId", event.id())
+          .put("eventType", event.type())
+          .put("data", event.data())
+          .put("metadata", event.metadata());
+    }
     return send(requests, HttpMethod.POST, path(stream), body).compose(HttpEventClient::appended);
   }
 

@@ -30,6 +30,7 @@ final class RemoteSubscription implements Flow.Subscription {
   private boolean isAsking;
 
   private boolean wasConnected;
+  private boolean wasDeletion;
   private boolean isOver;
   private long retryMs = RETRY_MIN_MS;
 
@@ -128,15 +129,19 @@ final class RemoteSubscription implements Flow.Subscription {
 
   private void take(@Nullable Event event) {
     isAsking = false;
-    if (event != null && !isOver) {
+    if (event != null && !isOver && !isRepeated(event)) {
       retryMs = RETRY_MIN_MS;
-      String stream = next.stream();
-      long place = stream == null ? event.position() : event.version();
-      next = new Selection(stream, place + 1, next.includesDeleted());
+      next = next.from(event.next(next.stream() == null));
+      wasDeletion = event.isDeletion();
       wanted--;
       subscriber.onNext(event);
     }
     ask();
+  }
+
+  /** A subscription to a stream that resumes at a deletion gets it again. */
+  private boolean isRepeated(Event event) {
+    return wasDeletion && event.next(next.stream() == null) == next.from();
   }
 
   // ---- the end

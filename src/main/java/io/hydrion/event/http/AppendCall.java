@@ -81,7 +81,8 @@ final class AppendCall {
   }
 
   private void submit(EventStore store, List<Proto.AppendRequest> appends, Batch batch) {
-    HttpException refusal = charge(appends.size());
+    HttpException refusal =
+        charge(appends.stream().mapToInt(append -> Math.max(1, append.getEventsCount())).sum());
     for (int i = 0; i < appends.size(); i++) {
       int index = i;
       (refusal == null

@@ -33,7 +33,8 @@ record EventFailure(
     if (why instanceof AppendException refusal) {
       return switch (refusal.reason()) {
         case WRONG_VERSION -> new EventFailure(409, GrpcStatus.FAILED_PRECONDITION, text, refusal);
-        case STREAM_EXISTS -> new EventFailure(409, GrpcStatus.ALREADY_EXISTS, text, refusal);
+        case STREAM_EXISTS, DUPLICATE_ID ->
+            new EventFailure(409, GrpcStatus.ALREADY_EXISTS, text, refusal);
         case STREAM_NOT_FOUND -> new EventFailure(404, GrpcStatus.NOT_FOUND, text, refusal);
         case BUSY -> new EventFailure(503, GrpcStatus.RESOURCE_EXHAUSTED, text, refusal);
         case NOT_WRITTEN, FAILED, CLOSED, READ_ONLY, NO_REPLICAS, UNCONFIRMED, DIVERGED ->

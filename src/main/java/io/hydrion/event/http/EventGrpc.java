@@ -126,7 +126,7 @@ public final class EventGrpc implements Routes {
 
   private void handle(MethodDescriptor method, GrpcCall call, byte[] message) throws IOException {
     switch (method.getName()) {
-      case "Append" -> append(call, parse(Proto.AppendRequest.parser(), message));
+      case "Append" -> append(call, EventMessages.append(message));
       case "Delete" -> delete(call, parse(Proto.DeleteRequest.parser(), message));
       case "Health" -> {
         parse(Proto.HealthRequest.parser(), message);

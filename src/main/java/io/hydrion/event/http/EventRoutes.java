@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * events, whose ids indicate where to resume after an interruption.
  */
 public final class EventRoutes implements Routes {
+  private static final List<String> EVENT_FIELDS =
+      List.of("eventId", "event_id", "eventType", "event_type", "data", "metadata");
+
   private final HttpGateway gateway;
   private final EventService events;
 
@@ -84,17 +87,38 @@ public final class EventRoutes implements Routes {
         .json(
             JsonBody.DATA,
             json -> {
-              NewEvent event =
-                  new NewEvent(
-                      text(json, "eventId", "event_id"),
-                      text(json, "eventType", "event_type"),
-                      data(json));
+              List<NewEvent> all = events(json);
               long expected = expected(json);
               respond(
                   context,
                   201,
-                  events.whenOpen().thenCompose(store -> store.append(stream, event, expected)));
+                  events.whenOpen().thenCompose(store -> store.append(stream, all, expected)));
             });
+  }
+
+  /** The events of an append: those in its field "events", or the one that it is. */
+  private static List<NewEvent> events(JsonNode json) {
+    if (!json.hasNonNull("events")) {
+      return List.of(event(json));
+    }
+    JsonNode array = json.get("events");
+    if (!array.isArray()
+        || !array.valueStream().allMatch(JsonNode::isObject)
+        || EVENT_FIELDS.stream().anyMatch(json::hasNonNull)) {
+      throw new HttpException(400, "ERR events must be an array of objects, in place of one event");
+    }
+    if (array.valueStream().anyMatch(event -> expected(event) != EventStore.ANY_VERSION)) {
+      throw new HttpException(400, "ERR expectedVersion belongs beside events, not into them");
+    }
+    return array.valueStream().map(EventRoutes::event).toList();
+  }
+
+  private static NewEvent event(JsonNode json) {
+    return new NewEvent(
+        text(json, "eventId", "event_id"),
+        text(json, "eventType", "event_type"),
+        data(json),
+        text(json, "metadata", "metadata"));
   }
 
   private void delete(RoutingContext context) {
@@ -294,6 +318,9 @@ public final class EventRoutes implements Routes {
         events.call(store -> Map.entry(store, isNewOnly ? newOnly(store, which) : which)),
         start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
+          if (isNewOnly) { // so that a client that reconnects does not start anew
+            context.response().write("id: " + (start.getValue().from() - 1) + "\n\n");
+          }
           response.sendAll(start.getKey(), start.getValue(), true);
         });
   }
@@ -346,12 +373,15 @@ public final class EventRoutes implements Routes {
 
   private static void write(OutputBuffer out, Event event, boolean isOfAll, boolean isLive) {
     if (isLive) {
-      out.add("id: " + (isOfAll ? event.position() : event.version()) + "\ndata: ");
+      out.add("id: " + (event.next(isOfAll) - 1) + "\ndata: ");
     }
     out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
     out.add(",\"stream_id\":").string(event.stream()); // HydraDB has both spellings
     out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
     out.add(",\"eventType\":").string(event.type());
+    if (!event.metadata().isEmpty()) {
+      out.add(",\"metadata\":").string(event.metadata());
+    }
     out.add(",\"time\":" + event.timeMillis() + ",\"data\":");
     out.base64(event.data(), 0, event.data().length);
     if (event.isDeletion()) {

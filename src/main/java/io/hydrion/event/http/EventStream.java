@@ -50,6 +50,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
     for (Event event : page) {
       size += EVENT_OVERHEAD + event.data().length / 3 * 4;
       size += event.stream().length() + event.id().length() + event.type().length();
+      size += event.metadata().length();
     }
     return size;
   }

@@ -30,7 +30,7 @@ public final class EventMessages {
   private static final long WITHOUT_DATA_MAX = EventRecord.TEXT_MAX + 1024;
 
   /** How many events a batch may have. */
-  public static final int EVENTS_MAX = 10_000;
+  public static final int EVENTS_MAX = NewEvent.COUNT_MAX;
 
   private EventMessages() {}
 
@@ -54,38 +54,98 @@ public final class EventMessages {
   public static List<Proto.AppendRequest> batch(byte[] message) throws IOException {
     CodedInputStream in = CodedInputStream.newInstance(message);
     int events = 0;
-    for (int tag = in.readTag(); tag != 0 && in.skipField(tag); tag = in.readTag()) {
-      if (WireFormat.getTagFieldNumber(tag) == Proto.AppendBatch.EVENTS_FIELD_NUMBER
-          && ++events > EVENTS_MAX) {
-        throw new IOException("a batch has more than " + EVENTS_MAX + " events");
+    for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
+      if (isMessage(tag, Proto.AppendBatch.EVENTS_FIELD_NUMBER)) {
+        int outer = in.pushLimit(in.readRawVarint32());
+        events = checked(events + countEvents(in));
+        in.popLimit(outer);
+      } else if (!in.skipField(tag)) {
+        break;
       }
     }
     return parse(Proto.AppendBatch.parser(), message).getEventsList();
   }
 
-  public static Proto.AppendRequest of(String stream, NewEvent event, long expectedVersion) {
-    return Proto.AppendRequest.newBuilder()
-        .setStreamId(stream)
-        .setEventId(event.id())
-        .setEventType(event.type())
-        .setData(ByteString.copyFrom(event.data()))
-        .setExpectedVersion(expectedVersion)
-        .build();
+  /** Parses an append, whose events are counted first too. */
+  public static Proto.AppendRequest append(byte[] message) throws IOException {
+    int unused = checked(countEvents(CodedInputStream.newInstance(message)));
+    return parse(Proto.AppendRequest.parser(), message);
   }
 
-  /** Appends the event of a request; invalid arguments also fail the future. */
+  private static int countEvents(CodedInputStream append) throws IOException {
+    int events = 0;
+    for (int tag = append.readTag(); tag != 0 && append.skipField(tag); tag = append.readTag()) {
+      events += isMessage(tag, Proto.AppendRequest.EVENTS_FIELD_NUMBER) ? 1 : 0;
+    }
+    return Math.max(1, events);
+  }
+
+  private static boolean isMessage(int tag, int field) {
+    return WireFormat.getTagFieldNumber(tag) == field
+        && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_LENGTH_DELIMITED;
+  }
+
+  private static int checked(int events) throws IOException {
+    if (events > EVENTS_MAX) {
+      throw new IOException("a batch has more than " + EVENTS_MAX + " events");
+    }
+    return events;
+  }
+
+  public static Proto.AppendRequest of(String stream, List<NewEvent> events, long expectedVersion) {
+    var request =
+        Proto.AppendRequest.newBuilder().setStreamId(stream).setExpectedVersion(expectedVersion);
+    if (events.size() == 1) {
+      NewEvent event = events.getFirst();
+      return request
+          .setEventId(event.id())
+          .setEventType(event.type())
+          .setData(ByteString.copyFrom(event.data()))
+          .setMetadata(event.metadata())
+          .build();
+    }
+    for (NewEvent event : events) {
+      request.addEvents(
+          Proto.NewEvent.newBuilder()
+              .setEventId(event.id())
+              .setEventType(event.type())
+              .setData(ByteString.copyFrom(event.data()))
+              .setMetadata(event.metadata()));
+    }
+    return request.build();
+  }
+
+  /** Appends the events of a request; invalid arguments also fail the future. */
   public static CompletableFuture<AppendResult> append(
       EventStore store, Proto.AppendRequest request) {
     try {
-      NewEvent event =
-          new NewEvent(
-              request.getEventId(), request.getEventType(), request.getData().toByteArray());
       long expected =
           request.hasExpectedVersion() ? request.getExpectedVersion() : EventStore.ANY_VERSION;
-      return store.append(request.getStreamId(), event, expected);
+      return store.append(request.getStreamId(), events(request), expected);
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }
+  }
+
+  private static List<NewEvent> events(Proto.AppendRequest request) {
+    String id = request.getEventId();
+    String type = request.getEventType();
+    String metadata = request.getMetadata();
+    if (request.getEventsCount() == 0) {
+      return List.of(new NewEvent(id, type, request.getData().toByteArray(), metadata));
+    }
+    if (!(id + type + metadata).isEmpty() || !request.getData().isEmpty()) {
+      throw new IllegalArgumentException("events stand in place of one event, not beside it");
+    }
+    return request.getEventsList().stream()
+        .map(
+            event ->
+                new NewEvent(
+                    event.getEventId(),
+                    event.getEventType(),
+                    event.getData().toByteArray(),
+                    event.getMetadata()))
+        .toList();
   }
 
   public static Proto.AppendResponse of(AppendResult where) {
@@ -109,6 +169,7 @@ public final class EventMessages {
         .setEventId(event.id())
         .setEventType(event.type())
         .setTime(event.timeMillis())
+        .setMetadata(event.metadata())
         .setDeleted(event.isDeletion())
         .build();
   }
@@ -122,6 +183,7 @@ public final class EventMessages {
         message.getEventType(),
         message.getTime(),
         message.getData().toByteArray(),
+        message.getMetadata(),
         message.getDeleted());
   }
 

@@ -14,24 +14,30 @@ import org.jspecify.annotations.Nullable;
  * An event as a record of a segment. Numbers are little-endian.
  *
  * <pre>
- *    0  kind u8, 0 u8
+ *    0  kind u8, flags u8
  *    2  length of the id u16, of the type u16, of the stream's name u16
  *    8  position u64
  *   16  version u64
  *   24  time in ms since the epoch u64
- *   32  stream, id and type in UTF-8; data
+ *   32  stream, id and type in UTF-8
+ *       with the flag 2: the length of the metadata u16, the metadata in UTF-8
+ *       data
  * </pre>
+ *
+ * <p>The flag 1 says that the next record belongs to the same append.
  *
  * <p>An instance is a reusable view of one record at a time. Not thread-safe.
  */
 public final class EventRecord {
-  /** The longest id, type or name of a stream, in bytes. */
+  /** The longest id, type, metadata or name of a stream, in bytes. */
   public static final int TEXT_MAX = 0xffff;
 
   private static final int HEAD = 32;
+  private static final int CONTINUED = 1;
+  private static final int METADATA = 2;
 
   /** The longest payload. */
-  static final int PAYLOAD_MAX = HEAD + 3 * TEXT_MAX + Event.DATA_MAX;
+  static final int PAYLOAD_MAX = HEAD + 4 * TEXT_MAX + Short.BYTES + Event.DATA_MAX;
 
   /** The type of a record. */
   public enum Kind {
@@ -79,37 +85,58 @@ public final class EventRecord {
         && Kind.BY_CODE[a[at]] != null;
   }
 
-  public static int size(byte[] stream, byte[] id, byte[] type, byte[] data) {
-    return WalDirectory.RECORD_HEAD + HEAD + stream.length + id.length + type.length + data.length;
+  /** The parts of a record that vary in length. */
+  @SuppressWarnings("ArrayRecordComponent") // not compared
+  public record Content(byte[] stream, byte[] id, byte[] type, byte[] metadata, byte[] data) {
+    /** That of a record about a whole stream. */
+    public Content(byte[] stream, byte[] data) {
+      this(stream, Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY, data);
+    }
+
+    /** How many bytes the whole record has. */
+    public int size() {
+      int texts = stream.length + id.length + type.length;
+      int optional = metadata.length == 0 ? 0 : Short.BYTES + metadata.length;
+      return WalDirectory.RECORD_HEAD + HEAD + texts + optional + data.length;
+    }
   }
 
-  /** Writes a whole record; returns the index after it. */
+  /**
+   * Writes a whole record; returns the index after it.
+   *
+   * @param isContinued whether the next record belongs to the same append
+   */
   public static int put(
       byte[] to,
       int from,
       Kind kind,
       AppendResult where,
       long timeMillis,
-      byte[] stream,
-      byte[] id,
-      byte[] type,
-      byte[] data) {
+      Content content,
+      boolean isContinued) {
     int at = from + WalDirectory.RECORD_HEAD;
     to[at] = kind.code;
-    to[at + 1] = 0;
-    Bytes.putShort(to, at + 2, id.length);
-    Bytes.putShort(to, at + 4, type.length);
-    Bytes.putShort(to, at + 6, stream.length);
+    to[at + 1] =
+        (byte) ((isContinued ? CONTINUED : 0) | (content.metadata.length > 0 ? METADATA : 0));
+    Bytes.putShort(to, at + 2, content.id.length);
+    Bytes.putShort(to, at + 4, content.type.length);
+    Bytes.putShort(to, at + 6, content.stream.length);
     Bytes.putLong(to, at + 8, where.position());
     Bytes.putLong(to, at + 16, where.version());
     Bytes.putLong(to, at + 24, timeMillis);
-    int end = at + HEAD;
-    for (byte[] part : new byte[][] {stream, id, type, data}) {
-      System.arraycopy(part, 0, to, end, part.length);
-      end += part.length;
+    int end = copy(content.type, to, copy(content.id, to, copy(content.stream, to, at + HEAD)));
+    if (content.metadata.length > 0) {
+      Bytes.putShort(to, end, content.metadata.length);
+      end = copy(content.metadata, to, end + Short.BYTES);
     }
+    end = copy(content.data, to, end);
     putHead(to, from, end - at);
     return end;
+  }
+
+  private static int copy(byte[] part, byte[] to, int at) {
+    System.arraycopy(part, 0, to, at, part.length);
+    return at + part.length;
   }
 
   /** Writes the length and checksum before a payload. */
@@ -139,11 +166,24 @@ public final class EventRecord {
     if (size < 0
         || size > end - payload
         || !isEvent(bytes, payload, size)
-        || HEAD + textLength(bytes, payload) > size
+        || !holdsItsTexts(bytes, payload, size)
         || Bytes.getInt(bytes, from + 4) != WalDirectory.sum(bytes, payload, size)) {
       throw new IOException("no record of an event at byte " + from);
     }
     wrap(bytes, payload, size);
+  }
+
+  private static boolean holdsItsTexts(byte[] a, int at, int size) {
+    int end = HEAD + textLength(a, at);
+    if ((a[at + 1] & METADATA) == 0) {
+      return end <= size;
+    }
+    return end + Short.BYTES <= size && end + Short.BYTES + Bytes.getShort(a, at + end) <= size;
+  }
+
+  /** Whether the next record belongs to the same append. */
+  public boolean isContinued() {
+    return (a[at + 1] & CONTINUED) != 0;
   }
 
   public Kind kind() {
@@ -195,8 +235,21 @@ public final class EventRecord {
     return Bytes.copy(a, idAt(), idLength());
   }
 
-  public byte[] typeBytes() {
-    return Bytes.copy(a, idAt() + idLength(), typeLength());
+  private int metadataAt() {
+    return at + HEAD + textLength(a, at) + ((a[at + 1] & METADATA) == 0 ? 0 : Short.BYTES);
+  }
+
+  private int metadataLength() {
+    return (a[at + 1] & METADATA) == 0 ? 0 : Bytes.getShort(a, metadataAt() - Short.BYTES);
+  }
+
+  public Content content() {
+    return new Content(
+        streamBytes(),
+        idBytes(),
+        Bytes.copy(a, idAt() + idLength(), typeLength()),
+        Bytes.copy(a, metadataAt(), metadataLength()),
+        data());
   }
 
   public boolean isOf(byte[] stream) {
@@ -228,7 +281,7 @@ public final class EventRecord {
   }
 
   public byte[] data() {
-    int from = idAt() + idLength() + typeLength();
+    int from = metadataAt() + metadataLength();
     return Bytes.copy(a, from, at + length - from);
   }
 
@@ -248,15 +301,17 @@ public final class EventRecord {
         text(idAt() + idLength(), typeLength()),
         timeMillis(),
         data(),
+        text(metadataAt(), metadataLength()),
         kind() == Kind.DELETION);
   }
 
-  /** Rewrites the record without type and data; returns the index after it. */
+  /** Rewrites the record without type, metadata and data; returns the index after it. */
   public int putErased(byte[] to, int from) {
     int payload = from + WalDirectory.RECORD_HEAD;
     int kept = HEAD + streamLength() + idLength();
     System.arraycopy(a, at, to, payload, kept);
     to[payload] = (kind().isOfSnapshots() ? Kind.NO_SNAPSHOT : Kind.ERASED).code;
+    to[payload + 1] = 0;
     Bytes.putShort(to, payload + 4, 0);
     putHead(to, from, kept);
     return payload + kept;

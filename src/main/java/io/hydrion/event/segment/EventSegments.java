@@ -177,15 +177,23 @@ public final class EventSegments {
     long end = segment.first();
     WalReader reader;
     long size;
+    EventRecord record = new EventRecord();
+    int unfinishedAt = -1; // where an append begins whose last event has not come yet
     try (Disk.Input in = disk.open(segment.file())) {
       size = in.size();
       reader = new WalReader(in, segment.first());
       while (reader.next()) {
         if (EventRecord.isEvent(reader.bytes(), reader.offset(), reader.length())) {
-          long position = EventRecord.position(reader.bytes(), reader.offset());
+          record.wrap(reader.bytes(), reader.offset(), reader.length());
+          long position = record.position();
           int offset = (int) reader.valid() - reader.length() - WalDirectory.RECORD_HEAD;
           segment.offsets().add((int) (position - segment.first()), offset);
-          end = position + 1;
+          if (!record.isContinued()) {
+            unfinishedAt = -1;
+            end = position + 1;
+          } else if (unfinishedAt < 0) {
+            unfinishedAt = offset;
+          }
         }
       }
     }
@@ -201,8 +209,10 @@ public final class EventSegments {
     if (reader.valid() < WalDirectory.SEGMENT_HEAD) {
       return -1;
     }
-    if (isLast && reader.valid() < size) {
-      disk.truncate(segment.file(), reader.valid());
+    long whole = unfinishedAt < 0 ? reader.valid() : unfinishedAt;
+    if (isLast && whole < size) {
+      segment.offsets().removeFrom(whole);
+      disk.truncate(segment.file(), whole);
     }
     return end;
   }

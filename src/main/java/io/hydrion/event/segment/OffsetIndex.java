@@ -35,6 +35,15 @@ public final class OffsetIndex {
     count = n + 1;
   }
 
+  /** Forgets the events from an offset on, before anybody reads them. */
+  void removeFrom(long offset) {
+    int n = count;
+    while (n > 0 && offset(n - 1) >= offset) {
+      n--;
+    }
+    count = n;
+  }
+
   /** The offset from which to scan for an event or its successor. */
   int before(long position) {
     int low = 0;

@@ -48,6 +48,7 @@ public final class EventCommands {
   /** They wait for the disk, so a transaction or a script can't have them. */
   private static final int ALONE = NOSCRIPT | NO_MULTI;
 
+  private static final String FIELDS = "[ID id] [TYPE type] [METADATA metadata]";
   private static final String CONDITION = "condition=[NX | XX | VERSION version]";
 
   private final EventService events;
@@ -65,10 +66,16 @@ public final class EventCommands {
                 "event",
                 SINCE,
                 WRITE | ALONE,
-                "stream:key data [ID id] [TYPE type] " + CONDITION)
+                "stream:key data "
+                    + FIELDS
+                    + " "
+                    + CONDITION
+                    + " [<EVENT data "
+                    + FIELDS
+                    + "> [...]]")
             .keys(1, 1, 1, "RW INSERT")
-            .complexity("O(1)")
-            .summary("Appends an event to a stream, once if it has an ID.")
+            .complexity("O(N), N = events")
+            .summary("Appends events to a stream, all or none, and once if they have IDs.")
             .run(this::append),
         row("EVENT.DELETE", -2, "event", SINCE, WRITE | ALONE, "stream:key " + CONDITION)
             .keys(1, 1, 1, "RW DELETE")
@@ -243,6 +250,7 @@ public final class EventCommands {
         case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);
         case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
         case STREAM_NOT_FOUND -> "NOSTREAM " + text;
+        case DUPLICATE_ID -> "DUPLICATEID " + text;
         case BUSY -> "TRYAGAIN " + text;
         case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + Printable.withoutDirectories(text);
         case READ_ONLY -> "READONLY " + text;
@@ -273,13 +281,11 @@ public final class EventCommands {
 
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
-    EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
-    NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
+    EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
+    List<NewEvent> all = options.endEvent(request);
     reply(
-        request,
-        store -> store.append(stream, event, options.expected).join(),
-        EventCommands::place);
+        request, store -> store.append(stream, all, options.expected).join(), EventCommands::place);
   }
 
   /** Replies where something was appended. */

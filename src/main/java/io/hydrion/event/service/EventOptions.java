@@ -1,16 +1,19 @@
 package io.hydrion.event.service;
 
+import io.hydrion.event.NewEvent;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The options of EVENT.* commands, as they are unless they are given. */
 public final class EventOptions {
   static final List<String> CONDITION = List.of("nx", "xx", "version");
-  static final List<String> APPEND = List.of("id", "type", "nx", "xx", "version");
+  static final List<String> APPEND =
+      List.of("id", "type", "metadata", "event", "nx", "xx", "version");
   static final List<String> READ = List.of("from", "count", "withdeleted");
   static final List<String> SUBSCRIBE = List.of("from");
 
@@ -19,8 +22,13 @@ public final class EventOptions {
 
   private static final int COUNT = 1000;
 
-  String id = "";
-  String type = "";
+  /** The events before the one that is being read. */
+  private final List<NewEvent> events = new ArrayList<>();
+
+  private int dataAt;
+  private String id = "";
+  private String type = "";
+  private String metadata = "";
   long expected = EventStore.ANY_VERSION;
   long from;
   int count = COUNT;
@@ -36,6 +44,7 @@ public final class EventOptions {
    */
   static EventOptions parse(Request request, int at, List<String> allowed) {
     EventOptions options = new EventOptions();
+    options.dataAt = at - 1;
     for (int i = at; i < request.argc(); i++) {
       int option = i;
       String name =
@@ -50,6 +59,15 @@ public final class EventOptions {
       }
     }
     return options;
+  }
+
+  /** Ends the event of an append that is being read, and returns all so far. */
+  List<NewEvent> endEvent(Request request) {
+    events.add(new NewEvent(id, type, request.copy(dataAt), metadata));
+    id = "";
+    type = "";
+    metadata = "";
+    return events;
   }
 
   /** Takes an option whose operand is at a position; returns what is wrong with it. */
@@ -84,16 +102,22 @@ public final class EventOptions {
         }
         count = (int) Math.min(request.longAt(i), Integer.MAX_VALUE);
       }
+      case "event" -> {
+        if (endEvent(request).size() >= NewEvent.COUNT_MAX) {
+          return "ERR an append has 1 to " + NewEvent.COUNT_MAX + " events";
+        }
+        dataAt = i;
+      }
       case "withdeleted" -> includesDeleted = true;
       default -> {
         String text = request.utf8(i);
         if (text == null) {
           return NOT_UTF_8;
         }
-        if (name.equals("id")) {
-          id = text;
-        } else {
-          type = text;
+        switch (name) {
+          case "id" -> id = text;
+          case "type" -> type = text;
+          default -> metadata = text;
         }
       }
     }
@@ -101,5 +125,5 @@ public final class EventOptions {
   }
 
   /** Texts are the same for all who use the store, by whichever protocol. */
-  static final String NOT_UTF_8 = "ERR names of streams, IDs and types must be UTF-8";
+  static final String NOT_UTF_8 = "ERR names of streams, IDs, types and metadata must be UTF-8";
 }

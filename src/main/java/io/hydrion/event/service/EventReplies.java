@@ -12,7 +12,8 @@ public final class EventReplies {
 
   /** An event, as a map. */
   public static void event(RespWriter out, Event event) {
-    out.map(event.isDeletion() ? 8 : 7);
+    boolean hasMetadata = !event.metadata().isEmpty();
+    out.map(7 + (hasMetadata ? 1 : 0) + (event.isDeletion() ? 1 : 0));
     out.bulk("position");
     out.integer(event.position());
     out.bulk("stream");
@@ -25,6 +26,10 @@ public final class EventReplies {
     out.bulk(Bytes.utf8(event.type()));
     out.bulk("time");
     out.integer(event.timeMillis());
+    if (hasMetadata) {
+      out.bulk("metadata");
+      out.bulk(Bytes.utf8(event.metadata()));
+    }
     out.bulk("data");
     out.bulk(event.data());
     if (event.isDeletion()) {

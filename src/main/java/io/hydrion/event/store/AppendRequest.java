@@ -5,7 +5,9 @@ import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
-import io.hydrion.util.Bytes;
+import io.hydrion.event.segment.EventRecord.Content;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -22,11 +24,13 @@ final class AppendRequest {
   /** The digest of the stream's generation, once the appender has taken the request. */
   Digest key;
 
+  final Content content;
   final byte[] streamName;
   final byte[] id;
   @Nullable Digest idDigest;
-  final byte[] type;
-  final byte[] data;
+
+  /** The next event of the same append. The first one stands for all towards the caller. */
+  @Nullable AppendRequest following;
 
   /** The expected version; for a snapshot, the last version it covers. */
   final long version;
@@ -59,32 +63,21 @@ final class AppendRequest {
   /** The location and time of a record in the store it is copied from. */
   record Original(AppendResult where, long timeMillis) {}
 
-  AppendRequest(
-      EventRecord.Kind kind,
-      Digest stream,
-      byte[] streamName,
-      byte[] id,
-      byte[] type,
-      byte[] data,
-      long version) {
-    this(kind, stream, streamName, id, type, data, version, null);
+  AppendRequest(EventRecord.Kind kind, Digest stream, Content content, long version) {
+    this(kind, stream, content, version, null);
   }
 
   private AppendRequest(
       EventRecord.Kind kind,
       Digest stream,
-      byte[] streamName,
-      byte[] id,
-      byte[] type,
-      byte[] data,
+      Content content,
       long version,
       @Nullable Original original) {
     this.kind = kind;
     this.stream = stream;
-    this.streamName = streamName;
-    this.id = id;
-    this.type = type;
-    this.data = data;
+    this.content = content;
+    streamName = content.stream();
+    id = content.id();
     this.version = version;
     this.original = original;
     setKey(stream);
@@ -98,7 +91,7 @@ final class AppendRequest {
   /** Creates a request that applies to a whole stream. */
   AppendRequest(
       EventRecord.Kind kind, Digest stream, byte[] streamName, byte[] data, long version) {
-    this(kind, stream, streamName, Bytes.EMPTY, Bytes.EMPTY, data, version);
+    this(kind, stream, new Content(streamName, data), version);
   }
 
   /** Creates a request for another store's record, which keeps its location. */
@@ -107,21 +100,43 @@ final class AppendRequest {
     return new AppendRequest(
         record.kind(),
         stream,
-        record.streamBytes(),
-        record.idBytes(),
-        record.typeBytes(),
-        record.data(),
+        record.content(),
         record.version(),
         new Original(where, record.timeMillis()));
   }
 
+  /** This request and those that follow it in the same append. */
+  List<AppendRequest> parts() {
+    if (following == null) {
+      return List.of(this);
+    }
+    List<AppendRequest> parts = new ArrayList<>();
+    for (AppendRequest part = this; part != null; part = part.following) {
+      parts.add(part);
+    }
+    return parts;
+  }
+
+  /** Makes one append of events, and returns the first. */
+  static AppendRequest link(List<AppendRequest> events) {
+    for (int i = 1; i < events.size(); i++) {
+      events.get(i - 1).following = events.get(i);
+    }
+    return events.getFirst();
+  }
+
+  /** The memory of the whole append. */
   int memory() {
-    return OVERHEAD + size();
+    int bytes = 0;
+    for (AppendRequest part = this; part != null; part = part.following) {
+      bytes += OVERHEAD + part.size();
+    }
+    return bytes;
   }
 
   /** The size of its record. */
   int size() {
-    return EventRecord.size(streamName, id, type, data);
+    return content.size();
   }
 
   /** The position that it has in another store; -1 for a new event. */
@@ -154,7 +169,7 @@ final class AppendRequest {
     if (error != null) {
       future.completeExceptionally(error);
     } else {
-      future.complete(where);
+      future.complete(following == null ? where : parts().getLast().where);
     }
   }
 }

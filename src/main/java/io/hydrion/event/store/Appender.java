@@ -47,6 +47,9 @@ final class Appender {
    *
    * An event is indexed as soon as it is accepted, so that later requests in the same turn see it.
    * If the batch can't be written, these index entries are rolled back.
+   *
+   * The events of one append are taken together, so they are in one write. All but the last are
+   * marked as continued, by which an append that a crash has cut short is found and removed.
    */
 
   /** How many bytes may wait. */
@@ -310,8 +313,10 @@ final class Appender {
       taken.add(request);
       if (obstacle != null) {
         request.fail(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, obstacle);
-      } else {
+      } else if (request.following == null) {
         take(request);
+      } else {
+        count += takeAll(request) - 1;
       }
     }
     if (to > SegmentWriter.ROOM) {
@@ -338,6 +343,39 @@ final class Appender {
       }
     }
     return failure;
+  }
+
+  /** Accepts all events of an append, or none; returns how many it has. */
+  private int takeAll(AppendRequest first) {
+    List<AppendRequest> parts = first.parts();
+    int toBefore = to;
+    long nextBefore = next;
+    for (int i = 0; i < parts.size() && first.error == null; i++) {
+      AppendRequest part = parts.get(i);
+      take(part);
+      if (part.error != null) {
+        first.error = part.error;
+      } else if (part.isNew() && part.isWritten() != first.isWritten()) {
+        first.error =
+            new AppendException(Reason.DUPLICATE_ID, "only some of the events are new", -1);
+      }
+    }
+    if (first.error != null) {
+      undo(first);
+      to = toBefore;
+      next = nextBefore;
+    }
+    return parts.size();
+  }
+
+  /** Takes the events of an append out of the index again. */
+  private void undo(AppendRequest first) {
+    for (AppendRequest part : first.parts().reversed()) {
+      if (part.isWritten() && part.kind != Kind.DELETION && part.kind != Kind.RESET) {
+        index.recent().undo(part.indexed(), part.idDigest);
+        part.where = null;
+      }
+    }
   }
 
   /** Accepts or rejects a request. */
@@ -520,10 +558,8 @@ final class Appender {
             request.kind,
             where,
             timeMillis,
-            request.streamName,
-            request.id,
-            request.type,
-            request.data);
+            request.content,
+            request.following != null);
     if (request.kind == Kind.DELETION) {
       deletions.put(request.key, nextVersion);
     } else if (request.kind == Kind.RESET) {
@@ -550,10 +586,12 @@ final class Appender {
     }
     EventSegment segment = writer.segment();
     for (AppendRequest request : batch) {
-      AppendResult where = request.where;
-      if (where != null && !where.isDuplicate()) {
-        int position = (int) (where.position() - segment.first());
-        segment.offsets().add(position, first + request.offset);
+      for (AppendRequest part = request; part != null; part = part.following) {
+        AppendResult where = part.where;
+        if (where != null && !where.isDuplicate()) {
+          int position = (int) (where.position() - segment.first());
+          segment.offsets().add(position, first + part.offset);
+        }
       }
     }
     boolean isSynced = isSyncedEach && batch.stream().anyMatch(AppendRequest::isNew);
@@ -577,9 +615,7 @@ final class Appender {
   /** Rolls back the records that could not be written, and every decision that depended on them. */
   private void rollBack(Reason reason, Throwable why) {
     for (AppendRequest request : batch.reversed()) {
-      if (request.isWritten() && request.kind != Kind.DELETION && request.kind != Kind.RESET) {
-        index.recent().undo(request.indexed(), request.idDigest);
-      }
+      undo(request);
       request.fail(reason, why);
     }
     deletions.clear();

@@ -70,8 +70,13 @@ final class EventReader {
     return OpenFiles.read(
         () ->
             stream == null
-                ? pageOfAll(which, most, bytesMax, filter)
+                ? pageOfAll(which, most, bytesMax, filter, which.includesDeleted())
                 : pageOfStream(which, stream, most, bytesMax));
+  }
+
+  /** As {@link #page} of all events, with the deletions among them. */
+  Page pageWithDeletions(Selection which, int most, long bytesMax) throws IOException {
+    return OpenFiles.read(() -> pageOfAll(which, most, bytesMax, record -> true, true));
   }
 
   /** The size of a page with one more record. */
@@ -82,7 +87,8 @@ final class EventReader {
     return bytes + record.size();
   }
 
-  private Page pageOfAll(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
+  private Page pageOfAll(
+      Selection which, int most, long bytesMax, Predicate<EventRecord> filter, boolean hasDeletions)
       throws IOException {
     long to = end.getAsLong();
     List<Event> events = new ArrayList<>();
@@ -95,7 +101,7 @@ final class EventReader {
         return new Page(events, Math.max(next, to), true);
       }
       EventRecord record = cursor.record();
-      if (isSeen(record, which.includesDeleted()) && filter.test(record)) {
+      if (isSeen(record, which.includesDeleted(), hasDeletions) && filter.test(record)) {
         bytes = add(bytes, record, bytesMax);
         events.add(record.event());
       }
@@ -104,10 +110,11 @@ final class EventReader {
     return new Page(events, next, false);
   }
 
-  private boolean isSeen(EventRecord record, boolean includesDeleted) throws IOException {
+  private boolean isSeen(EventRecord record, boolean includesDeleted, boolean hasDeletions)
+      throws IOException {
     return switch (record.kind()) {
       case EVENT -> includesDeleted ? !isReset(record) : !isDeleted(record);
-      case DELETION -> includesDeleted && !isReset(record);
+      case DELETION -> hasDeletions && !isReset(record);
       case ERASED, SNAPSHOT, NO_SNAPSHOT, RESET -> false;
     };
   }
@@ -194,7 +201,7 @@ final class EventReader {
     return new AppendResult(-1, -1, false);
   }
 
-  /** Reads about 1 MiB of raw records starting at a position; returns none at the end. */
+  /** Reads about 1 MiB of raw records, up to the end of an append; returns none at the end. */
   StoreReplication.Records records(long from) throws IOException {
     return OpenFiles.read(
         () -> {
@@ -203,10 +210,10 @@ final class EventReader {
           byte[] bytes = new byte[PAGE_BYTES];
           int to = 0;
           long next = from;
-          while (to < PAGE_BYTES && cursor.next()) {
+          while ((to < PAGE_BYTES || cursor.record().isContinued()) && cursor.next()) {
             EventRecord record = cursor.record();
             if (record.size() > bytes.length - to) {
-              bytes = Arrays.copyOf(bytes, to + record.size());
+              bytes = Arrays.copyOf(bytes, to + record.size() + (record.isContinued() ? to : 0));
             }
             to = record.put(bytes, to);
             next = record.position() + 1;

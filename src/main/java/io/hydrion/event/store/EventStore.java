@@ -12,6 +12,7 @@ import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.OpenFiles;
@@ -27,6 +28,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -222,14 +224,43 @@ public final class EventStore implements Closeable {
    */
   public CompletableFuture<AppendResult> append(
       String stream, NewEvent event, long expectedVersion) {
+    return append(stream, List.of(event), expectedVersion);
+  }
+
+  /**
+   * Appends several events to a stream atomically: readers, replicas and a restart after a crash
+   * find all of them or none. The result is the location of the last one.
+   *
+   * <p>If the stream has had all of their ids, nothing is appended, as for one event. If it has had
+   * only some, the append fails.
+   *
+   * @param events 1 to {@link NewEvent#COUNT_MAX}; several may have {@link Event#DATA_MAX} bytes
+   *     together, with their texts
+   * @param expectedVersion the version that the first one must get, or a constant as for one event
+   */
+  public CompletableFuture<AppendResult> append(
+      String stream, List<NewEvent> events, long expectedVersion) {
     byte[] name = name(stream);
-    byte[] id = text(event.id());
-    byte[] type = text(event.type());
     checkVersion(expectedVersion);
-    checkData(event.data());
-    return appender.submit(
-        new AppendRequest(
-            Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
+    if (events.isEmpty() || events.size() > NewEvent.COUNT_MAX) {
+      throw new IllegalArgumentException("an append has 1 to " + NewEvent.COUNT_MAX + " events");
+    }
+    Digest digest = reader.digest(name);
+    List<AppendRequest> parts = new ArrayList<>(events.size());
+    long bytes = 0;
+    for (NewEvent event : events) {
+      checkData(event.data());
+      Content content =
+          new Content(
+              name, text(event.id()), text(event.type()), text(event.metadata()), event.data());
+      bytes += content.size();
+      if (events.size() > 1 && bytes > Event.DATA_MAX) {
+        throw new IllegalArgumentException("events of more than " + Event.DATA_MAX + " bytes");
+      }
+      long expected = parts.isEmpty() ? expectedVersion : ANY_VERSION;
+      parts.add(new AppendRequest(Kind.EVENT, digest, content, expected));
+    }
+    return appender.submit(AppendRequest.link(parts));
   }
 
   /** As {@link #append}, but completes only when the event is synced, whatever the policy. */
@@ -315,7 +346,8 @@ public final class EventStore implements Closeable {
 
   /**
    * Publishes existing events and then new ones, each once and in order, at the subscriber's pace.
-   * The subscriber may block. Completes when the store is closed.
+   * The subscriber may block. It also gets {@link Event#isDeletion deletions}. Completes when the
+   * store is closed.
    */
   public Flow.Publisher<Event> subscribe(Selection which) {
     return events(which, true);

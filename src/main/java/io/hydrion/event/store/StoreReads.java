@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Flow;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads from a store or its peers for one client, within a {@link ReadMemory}. The caller counts a
@@ -50,9 +51,19 @@ public final class StoreReads {
 
   /** Positions belong to one store, so a subscription to all events stays with this one. */
   EventFeed.Source source(Selection first, boolean isLive) {
-    StreamRouter router = store.router;
     String stream = first.stream();
-    if (router == null || (isLive && stream == null)) {
+    if (!isLive) {
+      return source(stream);
+    }
+    return stream == null
+        ? (which, most) ->
+            memory.read(false, reader, limit -> store.reader.pageWithDeletions(which, most, limit))
+        : new StreamDeletions(store, stream, source(stream));
+  }
+
+  private EventFeed.Source source(@Nullable String stream) {
+    StreamRouter router = store.router;
+    if (router == null) {
       return this::localPage;
     }
     if (stream == null) {

@@ -3,6 +3,7 @@ package io.hydrion.event.store;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
+import io.hydrion.event.NewEvent;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.util.Bytes;
@@ -91,19 +92,37 @@ public final class StoreReplication {
    */
   public void applyRecords(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
     List<AppendRequest> requests = requests(a, off, len);
-    requests.forEach(request -> request.mayFollowGap = mayLeaveOut);
+    parts(requests).forEach(request -> request.mayFollowGap = mayLeaveOut);
     store.appender.applyRecords(requests);
   }
 
+  /** One request for each append, however many events it has. */
   private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
     List<AppendRequest> requests = new ArrayList<>();
     EventRecord record = new EventRecord();
     int end = off + len;
+    AppendRequest continued = null;
+    int parts = 0;
     for (int at = off; at < end; at += record.size()) {
       record.read(a, at, end);
-      requests.add(AppendRequest.of(record, record.stream(store.index.seed())));
+      AppendRequest request = AppendRequest.of(record, record.stream(store.index.seed()));
+      boolean isEvent = request.kind == EventRecord.Kind.EVENT;
+      if (continued != null && isEvent && continued.stream.equals(request.stream)) {
+        continued.following = request;
+        parts++;
+      } else {
+        requests.add(request);
+        parts = 1;
+      }
+      continued = isEvent && record.isContinued() && parts < NewEvent.COUNT_MAX ? request : null;
     }
     return requests;
+  }
+
+  private static List<AppendRequest> parts(List<AppendRequest> appends) {
+    List<AppendRequest> parts = new ArrayList<>();
+    appends.forEach(append -> parts.addAll(append.parts()));
+    return parts;
   }
 
   /**
@@ -231,7 +250,7 @@ public final class StoreReplication {
   }
 
   private void adopt(List<AppendRequest> requests) throws IOException {
-    requests.forEach(request -> request.isMoved = true);
+    parts(requests).forEach(request -> request.isMoved = true);
     store.appender.applyRecords(requests);
     store.writer.sync();
   }
@@ -250,10 +269,10 @@ public final class StoreReplication {
     } catch (IOException e) {
       throw new IllegalArgumentException(e.getMessage(), e);
     }
-    for (AppendRequest request : requests) {
+    for (AppendRequest request : parts(requests)) {
       if (request.streamName.length == 0
           || request.version < 0
-          || request.data.length > Event.DATA_MAX) {
+          || request.content.data().length > Event.DATA_MAX) {
         throw new IllegalArgumentException("invalid record of an event");
       }
       request.isRestored = true;

@@ -9,6 +9,7 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.event.store.EventReader.Page;
@@ -46,6 +47,9 @@ final class StreamRouter {
   private static final byte READ_ALL = 3;
   private static final byte VERSIONS = 4;
   private static final byte SNAPSHOT = 5;
+
+  /** As APPEND. An older store would drop further events and metadata; it refuses this instead. */
+  private static final byte APPEND_EXTENDED = 6;
 
   private static final byte DONE = 0;
   private static final byte REFUSED = 1;
@@ -96,18 +100,15 @@ final class StreamRouter {
 
   private void forward(AppendRequest request) {
     try {
-      byte[] question = new byte[1 + request.size()];
-      question[0] = APPEND;
-      EventRecord.put(
-          question,
-          1,
-          request.kind,
-          new AppendResult(0, request.version, false),
-          0,
-          request.streamName,
-          request.id,
-          request.type,
-          request.data);
+      List<AppendRequest> parts = request.parts();
+      byte[] question = new byte[1 + parts.stream().mapToInt(AppendRequest::size).sum()];
+      boolean isPlain = parts.size() == 1 && request.content.metadata().length == 0;
+      question[0] = isPlain ? APPEND : APPEND_EXTENDED;
+      int at = 1;
+      for (AppendRequest part : parts) {
+        AppendResult expected = new AppendResult(0, part.version, false);
+        at = EventRecord.put(question, at, part.kind, expected, 0, part.content, false);
+      }
       ByteBuffer answer = ask(request.streamName, question);
       request.future.complete(
           new AppendResult(answer.getLong(), answer.getLong(), answer.get() != 0));
@@ -264,7 +265,7 @@ final class StreamRouter {
     try {
       byte operation = in.get();
       return switch (operation) {
-        case APPEND -> answerAppend(question);
+        case APPEND, APPEND_EXTENDED -> answerAppend(question);
         case READ, READ_ALL -> limited(in.getLong(), answerRead(in, operation == READ_ALL, memory));
         case VERSIONS -> {
           StreamVersions versions = reader.versions(served(in));
@@ -285,17 +286,16 @@ final class StreamRouter {
 
   private byte[] answerAppend(byte[] question) throws IOException {
     EventRecord record = new EventRecord();
-    record.read(question, 1, question.length);
-    byte[] name = record.streamBytes();
-    AppendRequest request =
-        new AppendRequest(
-            record.kind(),
-            reader.digest(name),
-            name,
-            record.idBytes(),
-            record.typeBytes(),
-            record.data(),
-            record.version());
+    List<AppendRequest> parts = new ArrayList<>();
+    int at = 1;
+    do {
+      record.read(question, at, question.length);
+      Content content = record.content();
+      Digest stream = reader.digest(content.stream());
+      parts.add(new AppendRequest(record.kind(), stream, content, record.version()));
+      at += record.size();
+    } while (at < question.length);
+    AppendRequest request = AppendRequest.link(parts);
     request.isForwarded = true;
     try {
       AppendResult where = appender.submit(request).join();
@@ -402,13 +402,17 @@ final class StreamRouter {
   }
 
   private static byte[] record(Event event) {
-    byte[] stream = Bytes.utf8(event.stream());
-    byte[] id = Bytes.utf8(event.id());
-    byte[] type = Bytes.utf8(event.type());
-    byte[] bytes = new byte[EventRecord.size(stream, id, type, event.data())];
+    Content content =
+        new Content(
+            Bytes.utf8(event.stream()),
+            Bytes.utf8(event.id()),
+            Bytes.utf8(event.type()),
+            Bytes.utf8(event.metadata()),
+            event.data());
+    byte[] bytes = new byte[content.size()];
     Kind kind = event.isDeletion() ? Kind.DELETION : Kind.EVENT;
     AppendResult where = new AppendResult(event.position(), event.version(), false);
-    EventRecord.put(bytes, 0, kind, where, event.timeMillis(), stream, id, type, event.data());
+    EventRecord.put(bytes, 0, kind, where, event.timeMillis(), content, false);
     return bytes;
   }
 

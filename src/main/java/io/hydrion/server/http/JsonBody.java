@@ -9,6 +9,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
@@ -53,14 +54,7 @@ public final class JsonBody {
       if (parser.nextToken() != JsonToken.START_OBJECT) {
         throw new HttpException(400, "ERR the body must be a JSON object");
       }
-      ObjectNode object = mapper.createObjectNode();
-      for (String name; (name = parser.nextFieldName()) != null; ) {
-        if (parser.nextToken() == JsonToken.VALUE_STRING && name.equals(binaryField)) {
-          object.put(name, binary(parser, name));
-        } else {
-          object.set(name, mapper.readTree(parser));
-        }
-      }
+      JsonNode object = fields(parser, binaryField != null);
       if (parser.nextToken() != null) {
         throw new HttpException(400, "ERR invalid JSON: more follows the object");
       }
@@ -70,6 +64,31 @@ public final class JsonBody {
     } catch (IOException e) {
       throw new HttpException(400, "ERR invalid JSON: " + e.getMessage());
     }
+  }
+
+  /**
+   * The rest of an object.
+   *
+   * @param hasParts whether objects in its arrays may have the binary field too
+   */
+  private JsonNode fields(JsonParser parser, boolean hasParts) throws IOException {
+    ObjectNode object = mapper.createObjectNode();
+    for (String name; (name = parser.nextFieldName()) != null; ) {
+      JsonToken value = parser.nextToken();
+      if (value == JsonToken.VALUE_STRING && name.equals(binaryField)) {
+        object.put(name, binary(parser, name));
+      } else if (value == JsonToken.START_ARRAY && hasParts) {
+        ArrayNode parts = object.putArray(name);
+        while ((value = parser.nextToken()) != JsonToken.END_ARRAY) {
+          JsonNode part =
+              value == JsonToken.START_OBJECT ? fields(parser, false) : mapper.readTree(parser);
+          parts.add(part);
+        }
+      } else {
+        object.set(name, mapper.readTree(parser));
+      }
+    }
+    return object;
   }
 
   /** Decodes a string straight from the body. */

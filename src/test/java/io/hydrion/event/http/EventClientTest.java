@@ -144,6 +144,43 @@ class EventClientTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void append_ofSeveralEvents_takesAllOrNone_withTheirMetadata(String scheme) {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      NewEvent large = new NewEvent("2", "", new byte[2 << 20], "{\"by\":\"ä\"}");
+      client.append("a", new NewEvent("0", "", Bytes.EMPTY, "m"), 0).join();
+      assertThat(reason(client.append("a", List.of(event("1"), large), 2)))
+          .isEqualTo(Reason.WRONG_VERSION);
+      assertThat(reason(client.append("a", List.of(event("1"), event("0"), large), 1)))
+          .isEqualTo(Reason.DUPLICATE_ID);
+      assertThat(client.append("a", List.of(event("1"), large), 1).join())
+          .isEqualTo(new AppendResult(2, 2, false));
+      assertThat(client.read(Selection.all(0), 10).join())
+          .extracting(Event::metadata)
+          .containsExactly("m", "", large.metadata());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void subscribers_learnOfDeletions(String scheme) throws InterruptedException {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      Listener all = new Listener(Long.MAX_VALUE);
+      Listener one = new Listener(Long.MAX_VALUE);
+      client.subscribe(Selection.all(0)).subscribe(all);
+      client.subscribe(Selection.stream("a", 0)).subscribe(one);
+      client.append("a", event("1"), 0).join();
+      assertThat(List.of(all.next(), one.next())).containsOnly("0 a/0");
+      client.delete("a", 1).join();
+      assertThat(List.of(all.next(), one.next())).containsExactly("1 a/1", "-1 a/1");
+      client.append("a", event("2"), 0).join();
+      assertThat(List.of(all.next(), one.next())).containsOnly("2 a/1");
+    }
+  }
+
   @Test
   void append_byGrpc_keepsTheOrder_andARefusalHoldsUpNobody() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture();

@@ -261,7 +261,7 @@ class HydraDbGrpcTest {
       NewEvent event = new NewEvent("", "", new byte[i % 3 == 0 ? 1 << 20 : 1]);
       batches[i] =
           Proto.AppendBatch.newBuilder()
-              .addEvents(EventMessages.of("a", event, i))
+              .addEvents(EventMessages.of("a", List.of(event), i))
               .build()
               .toByteArray();
     }

@@ -78,6 +78,11 @@ class HydraDbHttpTest {
     assertThat(append("a", "\"eventId\":")).startsWith("400 {\"error\":\"ERR invalid JSON");
     assertThat(http.post("/streams/a", "[]")).startsWith("400 ");
     assertThat(append("a", "\"eventId\":7")).startsWith("400 ");
+    assertThat(append("a", "\"metadata\":{}")).startsWith("400 {\"error\":\"ERR metadata must");
+    for (String events :
+        List.of("{}", "[]", "[1]", "[{\"expectedVersion\":0}]", "[{}],\"data\":\"\"")) {
+      assertThat(append("a", "\"events\":" + events)).as(events).startsWith("400 ");
+    }
     assertThat(append("a", "\"data\":\"§\"")).startsWith("400 {\"error\":\"ERR data must be");
     assertThat(append("a", "\"expectedVersion\":\"1\"")).startsWith("400 ");
     assertThat(append("a", "\"expectedVersion\":-3")).startsWith("400 ");
@@ -244,9 +249,16 @@ class HydraDbHttpTest {
   @Test
   void subscribe_fromDollar_getsOnlyNewEvents() throws Exception {
     append("a", "\"eventId\":\"1\"");
-    try (BufferedReader one = subscribe("/subscribe/streams/a?from=$")) {
+    try (BufferedReader one = subscribe("/subscribe/streams/a?from=$");
+        BufferedReader none = subscribe("/subscribe/streams/b?from=$")) {
+      assertThat(one.lines().limit(2)).containsExactly("id: 0", "");
+      assertThat(none.lines().limit(2)).containsExactly("id: -1", "");
       append("a", "\"eventId\":\"2\"");
       assertThat(next(one)).isEqualTo("1 \"2\"");
+    }
+    append("b", "\"eventId\":\"3\"");
+    try (BufferedReader again = subscribe("/subscribe/streams/b?from=$", "last-event-id", "-1")) {
+      assertThat(next(again)).isEqualTo("0 \"3\"");
     }
   }
 

@@ -52,6 +52,19 @@ class EventsTest extends CommandTest {
   }
 
   @Test
+  void append_ofSeveralEvents_takesAllOrNone() {
+    check(place(1, 1), "EVENT.APPEND a x ID 1 METADATA m NX EVENT y TYPE t".split(" "));
+    assertThat(run("EVENT.APPEND a x EVENT y VERSION 1".split(" ")))
+        .asString()
+        .startsWith("-WRONGV");
+    check(
+        "-DUPLICATEID only some of the events are new", "EVENT.APPEND a x EVENT y ID 1".split(" "));
+    List<?> events = (List<?>) run("EVENT.READ", "a");
+    assertThat(events).hasSize(2).first().asString().contains("id, 1", "metadata, m, data, x");
+    assertThat(events.getLast()).isEqualTo(event(1, "a", 1, "", "t", "y"));
+  }
+
+  @Test
   void append_withWrongArguments_saysSo() {
     check("-ERR syntax error", "EVENT.APPEND", "a", "x", "ID");
     check("-ERR syntax error", "EVENT.APPEND", "a", "x", "NX", "XX");
@@ -59,7 +72,11 @@ class EventsTest extends CommandTest {
     check(
         "-ERR value is not an integer or out of range", "EVENT.APPEND", "a", "x", "VERSION", "-3");
     check("-ERR a stream must have a name", "EVENT.APPEND", "", "x");
-    check("-ERR names of streams, IDs and types must be UTF-8", "EVENT.APPEND", "\u00ff", "x");
+    check(
+        "-ERR names of streams, IDs, types and metadata must be UTF-8",
+        "EVENT.APPEND",
+        "\u00ff",
+        "x");
     check("-ERR longer than 65535 bytes", "EVENT.APPEND", "s".repeat(65_536), "x");
     assertThat(run("EVENT.INFO", "a")).asString().contains("events, 0");
   }

@@ -174,7 +174,7 @@ class HydraDbTest {
     Event event = test.store.read(Selection.all(0), 1).getFirst();
     assertThat(event)
         .usingRecursiveComparison()
-        .isEqualTo(new Event(0, "ä", 0, "id", "käse", time, new byte[] {0, -1}, false));
+        .isEqualTo(new Event(0, "ä", 0, "id", "käse", time, new byte[] {0, -1}, "", false));
   }
 
   @Test
@@ -278,7 +278,7 @@ class HydraDbTest {
     test.store.subscribe(Selection.all(0)).subscribe(listener);
     assertThat(test.read(Selection.stream("a", 0))).isEmpty();
     assertThat(test.read(Selection.all(0))).containsExactly("1 b/0 1");
-    assertThat(listener.events).containsExactly("1 b/0 1");
+    assertThat(listener.events).containsExactly("1 b/0 1", "2 a/1 deleted");
     assertThat(test.read(Selection.stream("a", 0).withDeleted())).containsExactly("0 a/0 1");
     assertThat(test.read(Selection.all(0).withDeleted()))
         .containsExactly("0 a/0 1", "1 b/0 1", "2 a/1 deleted");
@@ -383,7 +383,7 @@ class HydraDbTest {
   @Test
   void snapshots_strategies() {
     StoredSnapshot last = new StoredSnapshot("a", 4, 1000, Bytes.EMPTY);
-    Event event = new Event(9, "a", 7, "", "closed", 3000, Bytes.EMPTY, false);
+    Event event = new Event(9, "a", 7, "", "closed", 3000, Bytes.EMPTY, "", false);
     assertThat(SnapshotStrategy.everyEvents(3).isDue(event, last)).isTrue();
     assertThat(SnapshotStrategy.everyEvents(4).isDue(event, last)).isFalse();
     assertThat(SnapshotStrategy.everyEvents(8).isDue(event, null)).isTrue();

@@ -273,6 +273,8 @@ final class RandomWork {
       EventModel.Entry entry = model.entries.get(i);
       if (entry.step().action() == Action.APPEND && i >= listenedFrom) {
         all.add(i + " " + entry.step().stream() + "/" + entry.version() + " " + entry.step().id());
+      } else if (entry.step().action() == Action.DELETE && i >= listenedFrom) {
+        all.add(i + " " + entry.step().stream() + "/" + entry.version() + " deleted");
       }
     }
     if (!listener.events.isEmpty()) {
