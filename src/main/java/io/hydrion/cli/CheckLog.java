@@ -1,5 +1,7 @@
 package io.hydrion.cli;
 
+import io.hydrion.event.segment.EventRepair;
+import io.hydrion.event.segment.EventSegments;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogDirectory;
@@ -17,6 +19,7 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.FileDisk;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -53,14 +56,14 @@ public final class CheckLog extends Tool {
       paramLabel = "PATH",
       description =
           "the directory of a log (appendonlydir, or one with segments), its manifest, or a single"
-              + " AOF file")
+              + " AOF file; or the directory of the events")
   private String log = "";
 
   @Option(
       names = "--fix",
       description =
           "truncates the log before the first damage: everything after it is lost. Keep a copy. The"
-              + " server must not run meanwhile.")
+              + " server must not run meanwhile. Of events, only the damaged ones are lost.")
   private boolean wantsFix;
 
   @Option(names = "--yes", description = "skips the confirmation of --fix")
@@ -106,6 +109,11 @@ public final class CheckLog extends Tool {
 
   private int check(Path path, boolean fixes, boolean isSure, long until) {
     try {
+      Path events = Files.isDirectory(path) ? path : path.resolveSibling("");
+      if (EventSegments.isSegment(String.valueOf(path.getFileName()))
+          || (events.equals(path) && disk.list(path).stream().anyMatch(EventSegments::isSegment))) {
+        return checkEvents(events, fixes, isSure);
+      }
       Log log = find(path);
       if (log == null) {
         return 1;
@@ -128,6 +136,36 @@ public final class CheckLog extends Tool {
       out.print("Cannot read " + path + ": " + e.getMessage() + "\n");
       return 1;
     }
+  }
+
+  private int checkEvents(Path directory, boolean fixes, boolean isSure) throws IOException {
+    if (timestamp != Long.MAX_VALUE) {
+      out.print("Events cannot be truncated to a timestamp\n");
+      return 1;
+    }
+    List<String> names = plainDisk.list(directory);
+    disk =
+        keyFile.open(
+            plainDisk,
+            names.stream().filter(EventSegments::isSegment).map(directory::resolve).toList());
+    out.print("Checking events " + directory + "\n");
+    try (Closeable unused = fixes ? EventSegments.lock(disk, directory) : () -> {};
+        EventRepair events =
+            new EventRepair(
+                fixes ? disk : new ReadOnlyDisk(disk), directory, line -> out.print(line + "\n"))) {
+      if (events.check()) {
+        return 0;
+      }
+      out.print("--fix gives up the lost records and keeps all others. A replica may have them.\n");
+      if (!fixes || !(isSure || isAgreed())) {
+        return 1;
+      }
+      events.repair();
+    } catch (LogDamageException | EncryptionException e) {
+      out.print(e.getMessage() + "\nThis cannot be repaired: use a replica or a backup.\n");
+      return 1;
+    }
+    return checkEvents(directory, false, false);
   }
 
   // ---- finding the log

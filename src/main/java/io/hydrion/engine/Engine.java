@@ -250,6 +250,8 @@ public final class Engine implements AutoCloseable {
             scripts,
             persistence,
             replication,
+            events::isWritable,
+            events::isDamaged,
             this::cluster);
     Dispatcher dispatcher =
         new Dispatcher(
@@ -390,6 +392,7 @@ public final class Engine implements AutoCloseable {
     tiering.start(memoryThread);
     context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
+    cron.every(EventService.RETRY_MILLIS, events::retryOpen);
     startBudget();
     persistence.rdbSaver().start();
     persistence.durability().aofRewriter().start();
@@ -488,7 +491,7 @@ public final class Engine implements AutoCloseable {
     if (replication.isStale()) {
       return Errors.STALE;
     }
-    return joined == null || joined.isUp() ? null : Cluster.DOWN;
+    return joined == null || joined.isUp() ? events.fault() : Cluster.DOWN;
   }
 
   /**

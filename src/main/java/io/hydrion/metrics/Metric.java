@@ -94,6 +94,8 @@ public enum Metric {
   AOF_LAST_BGREWRITE_STATUS(GAUGE, "1 if the last rewrite worked"),
   AOF_LAST_WRITE_STATUS(GAUGE, "1 if the log can be written"),
   AUDIT_LAST_WRITE_STATUS(GAUGE, "1 if the audit log can be written"),
+  EVENTS_LAST_WRITE_STATUS(GAUGE, "1 if events can be written"),
+  EVENTS_DAMAGED(GAUGE, "1 if damage has been found in the files of events"),
   MODULE_FORK_IN_PROGRESS(GAUGE, Metric.UNUSED),
   MODULE_FORK_LAST_COW_SIZE(GAUGE, Metric.UNUSED),
   CURRENT_EVICTION_EXCEEDED_TIME(GAUGE, "current_eviction_exceeded_time_ms", "Above maxmemory now"),

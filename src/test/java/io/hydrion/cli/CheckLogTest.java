@@ -11,6 +11,7 @@ import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -175,6 +176,38 @@ class CheckLogTest {
     assertThat(run("", path.toString(), option, "5", "--fix")).isOne();
     assertThat(run("", log(true).toString(), option, "5")).isOne();
     assertThat(printed).contains("has no timestamps");
+  }
+
+  @Test
+  void damagedEvents_showInTheHealthOfAServer_untilTheyAreRepaired() throws IOException {
+    String events = dir.resolve("events").toString();
+    try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString())) {
+      for (String data : List.of("first", "second", "third")) {
+        http.server.client().call("EVENT.APPEND", "a", data);
+      }
+    }
+    assertThat(run("", events)).as(printed).isZero();
+    Path file = Path.of(events, "00000000000000000000.0.events");
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[Bytes.string(bytes).indexOf("second")] ^= 1;
+    Files.write(file, bytes);
+    try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString())) {
+      assertThat(http.get("/streams/a?from=2")).startsWith("200 ");
+      assertThat(http.get("/ready")).startsWith("503 ").contains("events are damaged");
+      assertThat(http.get("/metrics"))
+          .containsPattern("events_damaged 1")
+          .containsPattern("events_last_write_status 0");
+      assertThat(run("", events, "--fix", "--yes")).as("while the server runs").isOne();
+    }
+    assertThat(run("", file.toString())).isOne();
+    assertThat(printed).contains(file.getFileName() + ", offset", "Version 1 of the stream a");
+    assertThat(run("n", events, "--fix")).isOne();
+    assertThat(Files.readAllBytes(file)).isEqualTo(bytes);
+    assertThat(run("y", events, "--fix")).as(printed).isZero();
+    try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString())) {
+      assertThat(http.get("/streams/a").lines()).hasSize(2);
+      assertThat(http.get("/ready")).startsWith("200 ");
+    }
   }
 
   @Test

@@ -574,6 +574,8 @@ public final class InfoSections {
     out.put(Metric.AUDIT_RECORDS_SUPPRESSED, audit.suppressed());
     out.put(Metric.AUDIT_RECORDS_LOST, audit.lost());
     out.status(Metric.AUDIT_LAST_WRITE_STATUS, audit.isWritable());
+    out.status(Metric.EVENTS_LAST_WRITE_STATUS, sources.areEventsWritable().getAsBoolean());
+    out.put(Metric.EVENTS_DAMAGED, sources.areEventsDamaged().getAsBoolean() ? 1 : 0);
   }
 
   /** Figures for finding faults, which only INFO debug shows. */

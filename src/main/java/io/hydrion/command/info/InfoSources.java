@@ -10,6 +10,7 @@ import io.hydrion.metrics.InstantaneousMetrics;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +32,8 @@ public record InfoSources(
     Scripts scripts,
     Persistence persistence,
     Replication replication,
+    BooleanSupplier areEventsWritable,
+    BooleanSupplier areEventsDamaged,
     Supplier<@Nullable Cluster> cluster) {
   /** Resets the statistics (CONFIG RESETSTAT). */
   public void reset() {

@@ -23,6 +23,7 @@ import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcMessageDecoder;
 import io.vertx.grpc.common.GrpcMessageEncoder;
+import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.common.ServiceMethod;
 import io.vertx.grpc.common.ServiceName;
 import io.vertx.grpc.reflection.ReflectionService;
@@ -91,7 +92,7 @@ public final class EventGrpc implements Routes {
     return GrpcServer.server(
             vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
         .addService(service(EventMessages.service(), queue, this::serve))
-        .addService(service(GrpcHealth.SERVICE, queue, GrpcHealth::serve))
+        .addService(service(GrpcHealth.SERVICE, queue, new GrpcHealth(events)::serve))
         .addService(ReflectionService.v1());
   }
 
@@ -130,7 +131,12 @@ public final class EventGrpc implements Routes {
       case "Delete" -> delete(call, parse(Proto.DeleteRequest.parser(), message));
       case "Health" -> {
         parse(Proto.HealthRequest.parser(), message);
-        call.end(Proto.HealthResponse.newBuilder().setStatus("ok").build().toByteArray());
+        String fault = events.fault();
+        if (fault == null) {
+          call.end(Proto.HealthResponse.newBuilder().setStatus("ok").build().toByteArray());
+        } else {
+          call.fail(new EventFailure(503, GrpcStatus.UNAVAILABLE, fault, null));
+        }
       }
       case "ReadStream" -> {
         var read = parse(Proto.ReadStreamRequest.parser(), message);

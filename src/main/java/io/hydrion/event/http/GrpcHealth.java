@@ -5,6 +5,7 @@ import static io.hydrion.event.proto.EventMessages.parse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.service.EventService;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.health.v1.HealthCheckRequest;
 import io.vertx.grpc.health.v1.HealthCheckResponse;
@@ -15,7 +16,7 @@ import java.util.List;
 
 /**
  * gRPC's usual health service. The one of Vert.x keeps the names that clients have watched after
- * they have gone; here a status never changes, so nothing is kept.
+ * they have gone; here nothing is kept, so a watch gets only the status at its start.
  */
 final class GrpcHealth {
   static final ServiceDescriptor SERVICE =
@@ -29,14 +30,17 @@ final class GrpcHealth {
           SERVICE.getFullName(),
           "grpc.reflection.v1.ServerReflection");
 
-  private GrpcHealth() {}
+  private final EventService events;
 
-  static void serve(MethodDescriptor method, GrpcCall call) {
+  GrpcHealth(EventService events) {
+    this.events = events;
+  }
+
+  void serve(MethodDescriptor method, GrpcCall call) {
     call.receiveOne(message -> handle(method, call, message));
   }
 
-  private static void handle(MethodDescriptor method, GrpcCall call, byte[] message)
-      throws IOException {
+  private void handle(MethodDescriptor method, GrpcCall call, byte[] message) throws IOException {
     if (method.getName().equals("List")) {
       HealthListResponse.Builder all = HealthListResponse.newBuilder();
       SERVING.forEach(name -> all.putStatuses(name, status(true)));
@@ -53,9 +57,11 @@ final class GrpcHealth {
     }
   }
 
-  private static HealthCheckResponse status(boolean isKnown) {
+  private HealthCheckResponse status(boolean isKnown) {
+    ServingStatus known =
+        events.fault() == null ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     return HealthCheckResponse.newBuilder()
-        .setStatus(isKnown ? ServingStatus.SERVING : ServingStatus.SERVICE_UNKNOWN)
+        .setStatus(isKnown ? known : ServingStatus.SERVICE_UNKNOWN)
         .build();
   }
 }

@@ -36,6 +36,9 @@ public final class EventRecord {
   private static final int CONTINUED = 1;
   private static final int METADATA = 2;
 
+  /** The size of the shortest record. */
+  static final int SIZE_MIN = WalDirectory.RECORD_HEAD + HEAD + 1;
+
   /** The longest payload. */
   static final int PAYLOAD_MAX = HEAD + 4 * TEXT_MAX + Short.BYTES + Event.DATA_MAX;
 

@@ -6,6 +6,7 @@ import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -34,12 +35,34 @@ public final class EventSegments {
   private final Disk disk;
   private final Path directory;
   private final OpenFiles files;
+  private final DiskHealth health;
+  private @Nullable LogDamageException damageAtEnd;
   private volatile List<EventSegment> list = List.of();
 
   public EventSegments(Disk disk, Path directory, OpenFiles files) {
     this.disk = disk;
     this.directory = directory;
     this.files = files;
+    health = new DiskHealth(disk, directory);
+  }
+
+  /** Keeps other processes from the directory of a store until the result is closed. */
+  public static Closeable lock(Disk disk, Path directory) throws IOException {
+    return disk.lock(directory.resolve("events.lock"));
+  }
+
+  /** Whether a file's name is that of a segment. */
+  public static boolean isSegment(String name) {
+    return EventSegment.of(Path.of(""), name) != null;
+  }
+
+  public DiskHealth health() {
+    return health;
+  }
+
+  /** The damage that {@link #open} has found in the last segment, after which nothing may go. */
+  public @Nullable LogDamageException damageAtEnd() {
+    return damageAtEnd;
   }
 
   public List<EventSegment> list() {
@@ -127,7 +150,7 @@ public final class EventSegments {
    * Finds the files, truncates torn writes, and deletes leftovers from a crash.
    *
    * @return the position after the last event
-   * @throws LogDamageException for damage that a crash cannot explain
+   * @throws LogDamageException when files are missing or empty
    */
   public long open() throws IOException {
     List<EventSegment> found = new ArrayList<>();
@@ -145,8 +168,10 @@ public final class EventSegments {
       }
     }
     long end = 0;
+    list = List.copyOf(found);
     while (!found.isEmpty() && (end = scan(found.getLast(), true)) < 0) {
       disk.delete(found.removeLast().file());
+      list = List.copyOf(found);
     }
     long reached = 0;
     for (EventSegment segment : found) {
@@ -158,7 +183,6 @@ public final class EventSegments {
       }
       reached = segment.isSame(found.getLast()) ? end : endOfClosed(segment);
     }
-    list = List.copyOf(found);
     return Math.max(0, end);
   }
 
@@ -197,14 +221,14 @@ public final class EventSegments {
         }
       }
     }
-    switch (reader.end()) {
-      case CLEAN -> {}
-      case TORN -> {
-        if (!isLast) {
-          throw RecordCursor.damage(segment, reader.valid());
-        }
+    if (isDamaged(reader, isLast)) {
+      LogDamageException damage = RecordCursor.damage(segment, reader.valid(), "");
+      if (size <= WalDirectory.SEGMENT_HEAD && !isLast) {
+        throw damage; // a reader would find nothing wrong in it
       }
-      case BAD -> throw RecordCursor.damage(segment, reader.valid());
+      health.readFailed(damage);
+      damageAtEnd = isLast ? damage : damageAtEnd;
+      return scanDamaged(segment);
     }
     if (reader.valid() < WalDirectory.SEGMENT_HEAD) {
       return -1;
@@ -217,6 +241,31 @@ public final class EventSegments {
     return end;
   }
 
+  /**
+   * Whether a segment that has been read to its end has more wrong with it than a crash explains.
+   */
+  static boolean isDamaged(WalReader reader, boolean isLast) {
+    return reader.end() == WalReader.End.BAD || (reader.end() == WalReader.End.TORN && !isLast);
+  }
+
+  /** As {@link #scan}, but changes nothing. Damage at the end counts as all that it could hold. */
+  private long scanDamaged(EventSegment segment) throws IOException {
+    EventSegment following = after(segment);
+    RecordCursor cursor =
+        new RecordCursor(this, following == null ? Long.MAX_VALUE : following.first());
+    cursor.seek(segment.first());
+    long end = segment.first();
+    while (cursor.nextWhole()) {
+      EventRecord record = cursor.record();
+      end = record.position() + 1;
+      int offset = (int) cursor.offset() - record.size();
+      segment.offsets().add((int) (record.position() - segment.first()), offset);
+    }
+    return following == null
+        ? end + Math.ceilDiv(cursor.damagedBytes(), EventRecord.SIZE_MIN)
+        : following.first();
+  }
+
   // ---- where events begin
 
   /**
@@ -225,7 +274,7 @@ public final class EventSegments {
    * @param at the offset at which it will be written
    * @param end the position after the last event
    */
-  public static byte[] trailer(OffsetIndex offsets, int at, long end) {
+  static byte[] trailer(OffsetIndex offsets, int at, long end) {
     int count = offsets.count();
     int len = 4 + 8 * count;
     byte[] a = new byte[WalDirectory.RECORD_HEAD + len + TRAILER_SIZE];

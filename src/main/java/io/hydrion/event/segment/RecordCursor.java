@@ -1,5 +1,7 @@
 package io.hydrion.event.segment;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.util.Bytes;
@@ -23,6 +25,7 @@ public final class RecordCursor {
   private final EventRecord record = new EventRecord();
   private @Nullable EventSegment segment;
   private long next;
+  private long damagedBytes;
 
   /** Some bytes of the segment. */
   private byte[] buffer = new byte[READ_MIN];
@@ -74,59 +77,136 @@ public final class RecordCursor {
    *
    * @throws java.nio.file.NoSuchFileException when the segment was scavenged meanwhile: {@link
    *     #seek} finds the new one
-   * @throws LogDamageException where it is damaged
+   * @throws LogDamageException if damage has taken a record that it might have found; the next call
+   *     continues after the damage
    */
   public boolean next() throws IOException {
+    long damagedAt = -1;
     while (next < end) {
       int length = length();
-      if (length == 0) {
-        EventSegment following = segment == null ? null : segments.after(segment);
-        if (following == null) {
+      if (length < 0) {
+        damagedAt = damagedAt < 0 ? offset() : damagedAt;
+        skipDamage();
+      } else if (length == 0) {
+        EventSegment following = segments.after(requireNonNull(segment));
+        checkNothingLost(damagedAt, following == null ? end : following.first());
+        if (following == null || following.first() >= end) {
           return false;
         }
+        damagedAt = -1;
         segment = following;
-        bufferAt = WalDirectory.SEGMENT_HEAD;
-        limit = 0;
-        at = 0;
-        continue;
-      }
-      int payload = at + HEAD;
-      if (EventRecord.isEvent(buffer, payload, length)) {
-        long position = EventRecord.position(buffer, payload);
+        moveTo(WalDirectory.SEGMENT_HEAD);
+      } else if (EventRecord.isEvent(buffer, at + HEAD, length)) {
+        long position = EventRecord.position(buffer, at + HEAD);
+        checkNothingLost(damagedAt, position);
         if (position >= end) {
           return false;
         }
+        damagedAt = -1;
+        damagedBytes = 0;
+        record.wrap(buffer, at + HEAD, length);
+        at += HEAD + length;
         if (position >= next) {
-          if (Bytes.getInt(buffer, at + 4) != WalDirectory.sum(buffer, payload, length)) {
-            throw damage();
-          }
-          record.wrap(buffer, payload, length);
           next = position + 1;
-          at = payload + length;
           return true;
         }
+      } else {
+        at += HEAD + length;
       }
-      at = payload + length;
     }
     return false;
   }
 
-  /** Buffers the next payload and returns its length; 0 at the end of the segment. */
+  /** As {@link #next}, but passes over what is lost. */
+  boolean nextWhole() throws IOException {
+    while (true) {
+      try {
+        return next();
+      } catch (LogDamageException e) {
+        // It has moved on.
+      }
+    }
+  }
+
+  /** The position from which {@link #next} looks for a record. */
+  long position() {
+    return next;
+  }
+
+  /** The offset in its file at which it reads on. */
+  long offset() {
+    return bufferAt + at;
+  }
+
+  /** How many bytes it has skipped since the last event, without zeros at the end of the file. */
+  long damagedBytes() {
+    return damagedBytes;
+  }
+
+  private void moveTo(long offset) {
+    bufferAt = offset;
+    limit = 0;
+    at = 0;
+  }
+
+  /** Buffers the next payload and returns its length; 0 at the end of the file, -1 for damage. */
   private int length() throws IOException {
     if (!has(HEAD)) {
-      return 0;
+      return at == limit ? 0 : -1;
     }
     int length = Bytes.getInt(buffer, at);
-    if (length < 0 || length > EventRecord.PAYLOAD_MAX) {
-      throw damage();
+    if (length <= 0 || length > EventRecord.PAYLOAD_MAX) {
+      return -1;
     }
     if (HEAD + length > bytesMax) {
       throw new ReadLimitException(HEAD + length);
     }
-    if (!has(HEAD + length)) {
-      throw damage();
+    boolean isWhole =
+        has(HEAD + length)
+            && Bytes.getInt(buffer, at + 4) == WalDirectory.sum(buffer, at + HEAD, length);
+    return isWhole ? length : -1;
+  }
+
+  /** Goes to the next whole record, or to the end of the file. */
+  private void skipDamage() throws IOException {
+    long start = offset();
+    segments.health().readFailed(damage(requireNonNull(segment), start, ""));
+    // The stated length comes first, because an event's data may look like records.
+    int stated = has(HEAD) ? Bytes.getInt(buffer, at) : 0;
+    if (stated > 0 && stated <= EventRecord.PAYLOAD_MAX) {
+      moveTo(start + HEAD + stated);
+      if (length() > 0) {
+        damagedBytes += HEAD + stated;
+        return;
+      }
+      moveTo(start);
     }
-    return length;
+    long used = start;
+    while (has(1) && (offset() == start || !isAtEvent())) {
+      used = buffer[at++] == 0 ? used : offset();
+    }
+    damagedBytes += used - start;
+  }
+
+  /** Looks at the head first: a checksum for each offset would take too long. */
+  private boolean isAtEvent() throws IOException {
+    if (!has(EventRecord.SIZE_MIN)
+        || !EventRecord.isEvent(buffer, at + HEAD, Bytes.getInt(buffer, at))) {
+      return false;
+    }
+    long relative = EventRecord.position(buffer, at + HEAD) - requireNonNull(segment).first();
+    return relative >= 0 && relative <= Integer.MAX_VALUE && length() > 0;
+  }
+
+  /**
+   * @param damagedAt the offset of the damage that has just been skipped; -1 if there was none
+   * @param resumed the first position after it
+   */
+  private void checkNothingLost(long damagedAt, long resumed) throws LogDamageException {
+    if (damagedAt >= 0 && resumed > next) {
+      next = resumed;
+      throw damage(requireNonNull(segment), damagedAt, ", before position " + resumed);
+    }
   }
 
   private boolean has(int n) throws IOException {
@@ -148,16 +228,10 @@ public final class RecordCursor {
     return limit >= n;
   }
 
-  private LogDamageException damage() {
-    EventSegment in = segment;
-    assert in != null;
-    return damage(in, bufferAt + at);
-  }
-
-  static LogDamageException damage(EventSegment in, long offset) {
+  static LogDamageException damage(EventSegment in, long offset, String more) {
     return new LogDamageException(
         String.valueOf(in.file().getFileName()),
         offset,
-        "The events in " + in.file() + " are damaged at offset " + offset);
+        "The events in " + in.file() + " are damaged at offset " + offset + more);
   }
 }

@@ -1,6 +1,7 @@
 package io.hydrion.event.segment;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.util.io.Disk;
@@ -97,6 +98,7 @@ public final class SegmentWriter {
         disk.syncDirectory(segments.directory());
       } catch (IOException again) {
         e.addSuppressed(again);
+        segments.health().writeFailed(e);
         failure = e; // a restart would mistake it for the active segment
       }
       throw e;
@@ -106,6 +108,11 @@ public final class SegmentWriter {
   /** Why nothing can be written any more; null when all is well. */
   public @Nullable IOException failure() {
     return failure;
+  }
+
+  /** Stops all writing: damage has taken events that later ones would have to follow. */
+  public void refuse(LogDamageException damage) {
+    failure = damage;
   }
 
   /** The segment that is written to. */
@@ -135,7 +142,7 @@ public final class SegmentWriter {
     }
     writeBytes(a, start, to - start);
     if (start < from) {
-      markedSize = size;
+      markedSize = size - (to - from); // these records need a mark of their own
     }
     return (int) size - (to - from);
   }
@@ -220,6 +227,7 @@ public final class SegmentWriter {
       out.sync();
     } catch (IOException e) {
       failure = e;
+      segments.health().writeFailed(e);
       throw e;
     }
   }
@@ -278,8 +286,10 @@ public final class SegmentWriter {
     syncLock.lock();
     try {
       try (Disk.Output file = out) {
-        sync();
-        end(file);
+        if (!(failure instanceof LogDamageException)) {
+          sync();
+          end(file);
+        }
       }
     } finally {
       syncLock.unlock();

@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
 
 import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.EventStores;
 import io.hydrion.event.store.ReadMemory;
@@ -45,6 +46,9 @@ import org.jspecify.annotations.Nullable;
 public final class EventService implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(EventService.class);
 
+  /** How often {@link #retryOpen} is to be called. */
+  public static final long RETRY_MILLIS = 5000;
+
   private final Settings settings;
   private final Clock clock;
   private final EventSubscriptions subscriptions;
@@ -59,6 +63,7 @@ public final class EventService implements AutoCloseable {
 
   private volatile @Nullable EventStore store;
   private volatile @Nullable StorePeers peers;
+  private volatile @Nullable IOException openFailure;
   private boolean isClosed;
 
   /** Whether a copy of the primary's store is being built or installed. */
@@ -146,6 +151,35 @@ public final class EventService implements AutoCloseable {
     return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
   }
 
+  /** Tries again to open a store that could not be: a server that is not ready may get no calls. */
+  public void retryOpen() {
+    IOException failure = openFailure;
+    if (failure != null && !DiskHealth.isDamage(failure) && !lock.isLocked()) {
+      var unused = whenOpen();
+    }
+  }
+
+  /** Whether damage has been found in the store's files. */
+  public boolean isDamaged() {
+    EventStore open = store;
+    IOException failure = openFailure;
+    return open != null ? open.isDamaged() : failure != null && DiskHealth.isDamage(failure);
+  }
+
+  /** False if the last attempt to write to the store, or to open it, has failed. */
+  public boolean isWritable() {
+    EventStore open = store;
+    return open != null ? open.isWritable() : openFailure == null;
+  }
+
+  /** The error for health checks, which anybody may see; null if all is well. */
+  public @Nullable String fault() {
+    if (isDamaged()) {
+      return "IOERR events are damaged; see the log";
+    }
+    return isWritable() ? null : "IOERR events can't be written; see the log";
+  }
+
   /** Sets the store's peers. Call before it is opened. */
   public void setPeers(StorePeers value) {
     peers = value;
@@ -166,8 +200,16 @@ public final class EventService implements AutoCloseable {
       if (isClosed) {
         throw new IOException("the server is shutting down");
       }
-      restoreOld();
-      open = EventStores.open(directory(""), durability(), clock, disk, recentBytesMax);
+      try {
+        restoreOld();
+        open = EventStores.open(directory(""), durability(), clock, disk, recentBytesMax);
+        openFailure = null;
+      } catch (IOException e) {
+        warn(e);
+        // Without a directory there are no events, and a server that needs none is well.
+        openFailure = Files.isDirectory(directory("")) ? e : null;
+        throw e;
+      }
       replication.opened(open);
       StorePeers others = peers;
       if (others != null) {
@@ -278,6 +320,7 @@ public final class EventService implements AutoCloseable {
     try {
       EventStore old = store;
       store = null;
+      openFailure = null;
       if (old != null) {
         old.close();
       }

@@ -63,6 +63,9 @@ final class Appender {
   /** How far a restored record may be from the start of its segment, which counts in ints. */
   private static final int SPAN_MAX = 1 << 29;
 
+  /** How often a disk that has refused a write is tried again. */
+  private static final long PROBE_NS = 1_000_000_000;
+
   private final EventIndex index;
   private final EventSegments segments;
   private final SegmentWriter writer;
@@ -94,6 +97,7 @@ final class Appender {
   private volatile long end;
 
   private long next;
+  private long probedNs;
 
   /** What this turn has taken. */
   private List<AppendRequest> batch = List.of();
@@ -118,6 +122,7 @@ final class Appender {
     this.writer = writer;
     this.end = end;
     next = end;
+    probedNs = clock.nanos();
     isSyncedEach = durability.isSyncedEach();
     syncs = new SyncSchedule(durability, writer, clock, threads);
     this.clock = clock;
@@ -329,7 +334,17 @@ final class Appender {
       afterCommit();
     }
     syncs.syncIfDue();
+    probeIfDue();
     return count > 0;
+  }
+
+  private void probeIfDue() {
+    if (segments.health().isWritable() || writer.failure() != null) {
+      probedNs = clock.nanos();
+    } else if (clock.nanos() - probedNs >= PROBE_NS) {
+      probedNs = clock.nanos();
+      segments.health().probe();
+    }
   }
 
   /** Why nothing can be appended now; null when all is well. */
@@ -339,6 +354,7 @@ final class Appender {
       try {
         flushIndex();
       } catch (IOException e) {
+        segments.health().writeFailed(e);
         failure = e;
       }
     }
@@ -415,6 +431,7 @@ final class Appender {
     } catch (AppendException e) {
       request.error = e;
     } catch (IOException e) {
+      segments.health().readFailed(e);
       request.fail(Reason.NOT_WRITTEN, e);
     }
   }
@@ -581,6 +598,7 @@ final class Appender {
     try {
       first = writer.write(buffer, SegmentWriter.ROOM, to);
     } catch (IOException e) {
+      segments.health().writeFailed(e);
       rollBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
       return;
     }

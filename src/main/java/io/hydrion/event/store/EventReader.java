@@ -67,7 +67,7 @@ final class EventReader {
   Page page(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
       throws IOException {
     String stream = which.stream();
-    return OpenFiles.read(
+    return reporting(
         () ->
             stream == null
                 ? pageOfAll(which, most, bytesMax, filter, which.includesDeleted())
@@ -76,7 +76,17 @@ final class EventReader {
 
   /** As {@link #page} of all events, with the deletions among them. */
   Page pageWithDeletions(Selection which, int most, long bytesMax) throws IOException {
-    return OpenFiles.read(() -> pageOfAll(which, most, bytesMax, record -> true, true));
+    return reporting(() -> pageOfAll(which, most, bytesMax, record -> true, true));
+  }
+
+  /** Runs a read, and reports damage that it meets, also in the index. */
+  private Page reporting(OpenFiles.Reading<Page> read) throws IOException {
+    try {
+      return OpenFiles.read(read);
+    } catch (IOException e) {
+      segments.health().readFailed(e);
+      throw e;
+    }
   }
 
   /** The size of a page with one more record. */
@@ -97,8 +107,15 @@ final class EventReader {
     cursor.seek(next);
     int bytes = 0;
     while (events.size() < most && bytes < PAGE_BYTES) {
-      if (!cursor.next()) {
-        return new Page(events, Math.max(next, to), true);
+      try {
+        if (!cursor.next()) {
+          return new Page(events, Math.max(next, to), true);
+        }
+      } catch (LogDamageException e) {
+        if (events.isEmpty()) {
+          throw e;
+        }
+        break; // the next page fails
       }
       EventRecord record = cursor.record();
       if (isSeen(record, which.includesDeleted(), hasDeletions) && filter.test(record)) {
@@ -160,6 +177,10 @@ final class EventReader {
       }
       for (int i = 0; i < positions.length && bytes < PAGE_BYTES; i++) {
         EventRecord record = read(cursor, positions[i]);
+        if (record.version() != next) {
+          throw new LogDamageException(
+              "", -1, "Damage has taken version " + next + " of the stream");
+        }
         if (record.kind() == EventRecord.Kind.EVENT) {
           bytes = add(bytes, record, bytesMax);
           events.add(record.event(stream));

@@ -11,6 +11,7 @@ import io.hydrion.event.StreamVersions;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
@@ -18,6 +19,7 @@ import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.OpenFiles;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
@@ -62,7 +64,8 @@ public final class EventStore implements Closeable {
   /** Expects that there is such a stream. */
   public static final long STREAM_EXISTS = -2;
 
-  private static final String LOCK = "events.lock";
+  /** How many events after a loss the index may keep in memory. */
+  private static final int UNFLUSHED_MAX = 1 << 20;
 
   /**
    * The store's dependencies, which tests can replace.
@@ -97,6 +100,7 @@ public final class EventStore implements Closeable {
   private final EventStoreThreads threads;
   private final Closeable lock;
   private final OpenFiles files;
+  private final DiskHealth health;
   final EventIndex index;
   final SegmentWriter writer;
   final Subscriptions subscriptions = new Subscriptions();
@@ -115,8 +119,8 @@ public final class EventStore implements Closeable {
   /**
    * Opens the store in a directory, creating the directory (but not its parents) if necessary.
    *
-   * @throws io.hydrion.persistence.log.LogDamageException when the events are damaged; a torn tail
-   *     left by a crash is silently truncated
+   * @throws LogDamageException when files of events are missing; a torn tail left by a crash is
+   *     silently truncated
    * @throws java.nio.file.FileSystemException when another process uses the directory
    */
   public static EventStore open(Path directory, SyncPolicy durability) throws IOException {
@@ -148,10 +152,11 @@ public final class EventStore implements Closeable {
     Disk disk = environment.disk;
     threads = environment.threads;
     disk.createDirectory(directory);
-    lock = disk.lock(directory.resolve(LOCK));
+    lock = EventSegments.lock(disk, directory);
     files = new OpenFiles(disk);
     try {
       EventSegments segments = new EventSegments(disk, directory, files);
+      health = segments.health();
       long end = segments.open();
       index =
           new EventIndex(
@@ -177,19 +182,37 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Indexes the events that the index files do not cover yet. */
+  /**
+   * Indexes the events that the index files do not cover yet. If damage has taken some, the index
+   * is incomplete: it stays in memory, and the store is only read.
+   */
   private void fillIndex(EventSegments segments, long end) throws IOException {
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(index.end());
-    while (cursor.next()) {
+    LogDamageException loss = null;
+    while (true) {
+      try {
+        if (!cursor.next()) {
+          break;
+        }
+      } catch (LogDamageException e) {
+        loss = e;
+        continue;
+      }
       EventRecord record = cursor.record();
-      if (index.added(record.position())) { // even if many earlier events were scavenged
+      if (loss != null && record.position() - index.end() > UNFLUSHED_MAX) {
+        throw loss;
+      }
+      if (loss == null && index.added(record.position())) { // even if many were scavenged
         index.flush();
       }
       Digest name = record.stream(index.seed());
       Digest stream = index.current(name);
       switch (record.kind()) {
         case EVENT, ERASED -> {
+          if (loss != null) {
+            indexLost(stream, record, loss);
+          }
           index.recent().add(stream, record.version(), record.position());
           if (record.hasId()) {
             AppendResult where = new AppendResult(record.position(), record.version(), false);
@@ -204,8 +227,24 @@ public final class EventStore implements Closeable {
         }
       }
     }
-    if (index.added(end)) {
+    if (loss == null && index.added(end)) {
       index.flush();
+    }
+    LogDamageException damage = loss == null ? segments.damageAtEnd() : loss;
+    if (damage != null) {
+      writer.refuse(damage);
+    }
+  }
+
+  /** Points the lost versions before a record at that record, so that a reader notices them. */
+  private void indexLost(Digest stream, EventRecord record, LogDamageException loss)
+      throws IOException {
+    long expected = index.nextVersion(stream);
+    if (expected > record.version() || record.version() - expected > UNFLUSHED_MAX) {
+      throw loss;
+    }
+    for (long version = expected; version < record.version(); version++) {
+      index.recent().add(stream, version, record.position());
     }
   }
 
@@ -485,6 +524,16 @@ public final class EventStore implements Closeable {
       threads.stop();
       writer.close();
     }
+  }
+
+  /** Whether damage has been found in a file since the store was opened. */
+  public boolean isDamaged() {
+    return health.isDamaged();
+  }
+
+  /** False while the disk is full or failing, or damage keeps the store from appending. */
+  public boolean isWritable() {
+    return health.isWritable() && writer.failure() == null;
   }
 
   /** The estimated memory of the index and of appends that wait, in bytes. */

@@ -5,11 +5,9 @@ import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.RecordCursor;
+import io.hydrion.event.segment.SegmentRewrite;
 import io.hydrion.event.segment.SegmentWriter;
-import io.hydrion.persistence.wal.WalDirectory;
-import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 
 /**
@@ -22,8 +20,6 @@ import java.util.List;
  * the old one.
  */
 final class Scavenger {
-  private static final int BUFFER = 1 << 20;
-  private static final String TEMPORARY = "events.temp";
 
   private final EventSegments segments;
   private final EventReader reader;
@@ -72,7 +68,7 @@ final class Scavenger {
     try {
       ScavengeReport unused = scavenge();
     } finally {
-      segments.disk().delete(segments.directory().resolve(TEMPORARY));
+      segments.disk().delete(segments.directory().resolve(SegmentRewrite.TEMPORARY));
     }
     segments.deleteReplaced();
   }
@@ -110,41 +106,20 @@ final class Scavenger {
   }
 
   private EventSegment rewrite(EventSegment old, long end) throws IOException {
-    Disk disk = segments.disk();
-    Path directory = segments.directory();
-    Path temporary = directory.resolve(TEMPORARY);
-    EventSegment made = EventSegment.of(directory, old.first(), old.generation() + 1);
-    disk.delete(temporary);
-    try (Disk.Output out = disk.create(temporary)) {
-      byte[] buffer = new byte[(int) Math.min(BUFFER, disk.size(old.file()))];
-      WalDirectory.putHead(buffer, old.first());
-      int to = WalDirectory.SEGMENT_HEAD;
+    SegmentRewrite rewrite = new SegmentRewrite(segments, old);
+    try (rewrite) {
       RecordCursor cursor = new RecordCursor(segments, end);
       cursor.seek(old.first());
       while (cursor.next()) {
-        EventRecord record = cursor.record();
-        Verdict fate = verdict(record, end);
-        if (fate == Verdict.DROPPED) {
-          continue;
+        Verdict fate = verdict(cursor.record(), end);
+        if (fate != Verdict.DROPPED) {
+          rewrite.add(cursor.record(), fate == Verdict.ERASED);
         }
-        if (record.size() > buffer.length - to) {
-          out.write(buffer, 0, to);
-          to = 0;
-          buffer = record.size() > buffer.length ? new byte[record.size()] : buffer;
-        }
-        int position = (int) (record.position() - old.first());
-        made.offsets().add(position, (int) out.size() + to);
-        to = fate == Verdict.KEPT ? record.put(buffer, to) : record.putErased(buffer, to);
       }
-      out.write(buffer, 0, to);
-      byte[] trailer = EventSegments.trailer(made.offsets(), (int) out.size(), end);
-      out.write(trailer, 0, trailer.length);
-      out.sync();
+      rewrite.finish(end);
     }
     // The deletions must be durable before the events they made obsolete are removed.
     writer.sync();
-    disk.rename(temporary, made.file());
-    disk.syncDirectory(directory);
-    return made;
+    return rewrite.install();
   }
 }

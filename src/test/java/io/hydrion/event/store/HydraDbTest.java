@@ -484,7 +484,8 @@ class HydraDbTest {
     byte[] bytes = test.disk.bytes(file);
     bytes[80] ^= 1;
     test.disk.put(file, bytes);
-    assertThatThrownBy(() -> test.open(SyncPolicy.everyWrite()))
+    test.open(SyncPolicy.everyWrite());
+    assertThatThrownBy(() -> test.read(Selection.all(0)))
         .isInstanceOf(LogDamageException.class)
         .hasMessageContaining("00000000000000000000.0.events are damaged at offset 32");
   }
