@@ -15,9 +15,17 @@ import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.table.plan.Plan.Project;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.ints.IntList;
+import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
+import it.unimi.dsi.fastutil.ints.IntSet;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Orders adjacent inner joins greedily: it always joins the two parts with the smallest estimated
@@ -25,7 +33,7 @@ import java.util.function.BiFunction;
  */
 final class JoinOrder {
   /** Larger groups of joins are ordered in pieces. */
-  private static final int INPUTS_MAX = 16;
+  private static final int INPUTS_MAX = 64;
 
   /** A plan, and the numbers that its columns have among those of all inputs. */
   private record Part(Plan plan, IntList columns) {
@@ -184,22 +192,40 @@ final class JoinOrder {
   }
 
   private void joinCheapest() {
-    int first = 0;
-    int second = 1;
-    Part best = join(parts.get(first), parts.get(second));
-    for (int j = 2; j < parts.size(); j++) {
+    // Most pairs have no condition, and trying them all takes cubic time.
+    Set<IntSet> linked = new HashSet<>();
+    for (Expression term : terms) {
+      IntSet columns = new IntOpenHashSet(Rewriter.inputs(term));
+      linked.add(
+          IntOpenHashSet.toSet(
+              IntStream.range(0, parts.size())
+                  .filter(i -> parts.get(i).columns.intStream().anyMatch(columns::contains))));
+    }
+    Candidate best = cheapest(linked::contains);
+    if (best == null || ((Join) best.joined.plan).leftKeys().isEmpty()) {
+      best = Objects.requireNonNull(cheapest(pair -> true));
+    }
+    parts.set(best.first, best.joined);
+    parts.remove(best.second);
+    terms.removeIf(best.joined::covers);
+  }
+
+  /** The join of two parts. */
+  private record Candidate(int first, int second, Part joined) {}
+
+  private @Nullable Candidate cheapest(Predicate<IntSet> isTried) {
+    Candidate best = null;
+    for (int j = 1; j < parts.size(); j++) {
       for (int i = 0; i < j; i++) {
-        Part candidate = join(parts.get(i), parts.get(j));
-        if (isCheaper((Join) candidate.plan, (Join) best.plan)) {
-          best = candidate;
-          first = i;
-          second = j;
+        if (isTried.test(IntSet.of(i, j))) {
+          Part joined = join(parts.get(i), parts.get(j));
+          if (best == null || isCheaper((Join) joined.plan, (Join) best.joined.plan)) {
+            best = new Candidate(i, j, joined);
+          }
         }
       }
     }
-    parts.set(first, best);
-    parts.remove(second);
-    terms.removeIf(best::covers);
+    return best;
   }
 
   /** Joins without keys compare all pairs, so they come last. */

@@ -441,6 +441,22 @@ class SqlTest {
     }
   }
 
+  /**
+   * Neighbours in FROM have no condition: all their pairs would be 7 to the power of 12 or more.
+   */
+  @ParameterizedTest
+  @ValueSource(ints = {25, 63})
+  @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void joinOfManyTables_followsItsConditions(int count) {
+    StringBuilder from = new StringBuilder("SELECT COUNT(*) FROM tasks t0");
+    StringBuilder where = new StringBuilder(" WHERE TRUE");
+    for (int i = 1; i < count; i++) {
+      from.append(", tasks t").append(2 * i % count);
+      where.append(" AND t%d.task = t%d.task".formatted(i - 1, i));
+    }
+    assertThat(duck.actual(from.append(where).toString())).containsExactly("7.000000e+00|");
+  }
+
   @Test
   void longConcatenation_isOneCall() throws SQLException {
     statement_givesTheAnswerOfDuckDb("SELECT name" + " || name".repeat(40) + " FROM people");
