@@ -238,8 +238,8 @@ final class Scalars {
       case "GREATEST" -> Expressions.greatest(a);
       case "LEAST" -> Expressions.least(a);
       case "DATE_TRUNC" -> Expressions.call(Function.DATE_TRUNC, a);
-      case "TIMESTAMPADD" -> add(text(((Literal) a.get(0)).value()), a.get(1), a.get(2));
-      case "TIMESTAMPDIFF" -> difference(text(((Literal) a.get(0)).value()), a.get(1), a.get(2));
+      case "TIMESTAMPADD" -> add(unitName(a.get(0)), a.get(1), a.get(2));
+      case "TIMESTAMPDIFF" -> difference(unitName(a.get(0)), a.get(1), a.get(2));
       case "REPLACE" -> Expressions.call(Function.REPLACE, a);
       case "CONCAT" -> Expressions.call(Function.CONCAT, a);
       case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
@@ -470,6 +470,13 @@ final class Scalars {
       }
     }
     throw TableException.invalid("an interval must be a constant, or one times a whole number");
+  }
+
+  private static String unitName(Expression unit) {
+    if (unit instanceof Literal constant && constant.value() instanceof byte[] name) {
+      return text(name);
+    }
+    throw TableException.invalid("the unit must be a constant");
   }
 
   private static Expression add(String unit, Expression count, Expression time) {

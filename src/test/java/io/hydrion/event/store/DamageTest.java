@@ -75,7 +75,7 @@ class DamageTest {
           test.disk.put(file, sound.bytes(file));
         }
       }
-      damage(at, 1 << at % 8);
+      damage(at, 1 << (at % 8));
       test.open(SyncPolicy.everyWrite());
       assertThat(read("well")).as("byte %d", at).isEqualTo(well);
       assertThatThrownBy(() -> read("hit")).isInstanceOf(LogDamageException.class);

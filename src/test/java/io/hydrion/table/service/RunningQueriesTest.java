@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.HydrionClient;
+import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,8 +29,12 @@ class RunningQueriesTest extends CommandTest {
 
   @BeforeEach
   void fill() {
-    run("TABLE.CREATE t SCHEMA 1 a I64".split(" "));
-    run(("TABLE.INSERT t ROWS 2000" + " 1".repeat(2000)).split(" "));
+    fill(client);
+  }
+
+  private static void fill(HydrionClient by) {
+    run(by, "TABLE.CREATE t SCHEMA 1 a I64".split(" "));
+    run(by, ("TABLE.INSERT t ROWS 2000" + " 1".repeat(2000)).split(" "));
   }
 
   @AfterEach
@@ -70,6 +77,22 @@ class RunningQueriesTest extends CommandTest {
       awaitQueries(0);
     }
     check(0L, "EXISTS", "u");
+  }
+
+  @Test
+  void disconnect_cancelsTheQuery_overHttp() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      fill(http.server.client());
+      Callable<Boolean> isIdle = () -> List.of().equals(run(http.server.client(), "TABLE.QUERIES"));
+      try (Socket socket = http.connect()) {
+        String path = ("/TABLE.QUERY 1 t" + ENDLESS).replace(' ', '/');
+        String request =
+            "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
+        socket.getOutputStream().write(Bytes.of(request));
+        awaitUntil(() -> !isIdle.call());
+      }
+      awaitUntil(isIdle);
+    }
   }
 
   @Test

@@ -418,6 +418,7 @@ class SqlTest {
       {"SELECT id FROM people WHERE (boss, rank) NOT IN (SELECT 1, task FROM tasks)", "use EXISTS"},
       {"SELECT (id, id) < ANY (SELECT task, task FROM tasks) FROM people", "one column"},
       {"SELECT TIMESTAMPADD(NANOSECOND, 1, seen) FROM people", "NANOSECOND"},
+      {"SELECT \"TIMESTAMPDIFF\"(name, born, seen) FROM people", "the unit must be"},
       {"SELECT TIMESTAMPDIFF(MONTH, born, seen) FROM people", "MONTH"},
       {"SELECT seen + INTERVAL '0.0001' SECOND FROM people", "milliseconds"},
       {"SELECT seen + INTERVAL '1' DAY * 1.5 FROM people", "whole number"},
