@@ -47,6 +47,9 @@ final class Appender {
    *
    * An event is indexed as soon as it is accepted, so that later requests in the same turn see it.
    * If the batch can't be written, these index entries are rolled back.
+   *
+   * The events of one append are taken together, so they are in one write. All but the last are
+   * marked as continued, by which an append that a crash has cut short is found and removed.
    */
 
   /** How many bytes may wait. */
@@ -59,6 +62,9 @@ final class Appender {
 
   /** How far a restored record may be from the start of its segment, which counts in ints. */
   private static final int SPAN_MAX = 1 << 29;
+
+  /** How often a disk that has refused a write is tried again. */
+  private static final long PROBE_NS = 1_000_000_000;
 
   private final EventIndex index;
   private final EventSegments segments;
@@ -91,6 +97,7 @@ final class Appender {
   private volatile long end;
 
   private long next;
+  private long probedNs;
 
   /** What this turn has taken. */
   private List<AppendRequest> batch = List.of();
@@ -115,6 +122,7 @@ final class Appender {
     this.writer = writer;
     this.end = end;
     next = end;
+    probedNs = clock.nanos();
     isSyncedEach = durability.isSyncedEach();
     syncs = new SyncSchedule(durability, writer, clock, threads);
     this.clock = clock;
@@ -310,8 +318,10 @@ final class Appender {
       taken.add(request);
       if (obstacle != null) {
         request.fail(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, obstacle);
-      } else {
+      } else if (request.following == null) {
         take(request);
+      } else {
+        count += takeAll(request) - 1;
       }
     }
     if (to > SegmentWriter.ROOM) {
@@ -324,7 +334,17 @@ final class Appender {
       afterCommit();
     }
     syncs.syncIfDue();
+    probeIfDue();
     return count > 0;
+  }
+
+  private void probeIfDue() {
+    if (segments.health().isWritable() || writer.failure() != null) {
+      probedNs = clock.nanos();
+    } else if (clock.nanos() - probedNs >= PROBE_NS) {
+      probedNs = clock.nanos();
+      segments.health().probe();
+    }
   }
 
   /** Why nothing can be appended now; null when all is well. */
@@ -334,10 +354,44 @@ final class Appender {
       try {
         flushIndex();
       } catch (IOException e) {
+        segments.health().writeFailed(e);
         failure = e;
       }
     }
     return failure;
+  }
+
+  /** Accepts all events of an append, or none; returns how many it has. */
+  private int takeAll(AppendRequest first) {
+    List<AppendRequest> parts = first.parts();
+    int toBefore = to;
+    long nextBefore = next;
+    for (int i = 0; i < parts.size() && first.error == null; i++) {
+      AppendRequest part = parts.get(i);
+      take(part);
+      if (part.error != null) {
+        first.error = part.error;
+      } else if (part.isNew() && part.isWritten() != first.isWritten()) {
+        first.error =
+            new AppendException(Reason.DUPLICATE_ID, "only some of the events are new", -1);
+      }
+    }
+    if (first.error != null) {
+      undo(first);
+      to = toBefore;
+      next = nextBefore;
+    }
+    return parts.size();
+  }
+
+  /** Takes the events of an append out of the index again. */
+  private void undo(AppendRequest first) {
+    for (AppendRequest part : first.parts().reversed()) {
+      if (part.isWritten() && part.kind != Kind.DELETION && part.kind != Kind.RESET) {
+        index.recent().undo(part.indexed(), part.idDigest);
+        part.where = null;
+      }
+    }
   }
 
   /** Accepts or rejects a request. */
@@ -377,6 +431,7 @@ final class Appender {
     } catch (AppendException e) {
       request.error = e;
     } catch (IOException e) {
+      segments.health().readFailed(e);
       request.fail(Reason.NOT_WRITTEN, e);
     }
   }
@@ -520,10 +575,8 @@ final class Appender {
             request.kind,
             where,
             timeMillis,
-            request.streamName,
-            request.id,
-            request.type,
-            request.data);
+            request.content,
+            request.following != null);
     if (request.kind == Kind.DELETION) {
       deletions.put(request.key, nextVersion);
     } else if (request.kind == Kind.RESET) {
@@ -545,15 +598,18 @@ final class Appender {
     try {
       first = writer.write(buffer, SegmentWriter.ROOM, to);
     } catch (IOException e) {
+      segments.health().writeFailed(e);
       rollBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
       return;
     }
     EventSegment segment = writer.segment();
     for (AppendRequest request : batch) {
-      AppendResult where = request.where;
-      if (where != null && !where.isDuplicate()) {
-        int position = (int) (where.position() - segment.first());
-        segment.offsets().add(position, first + request.offset);
+      for (AppendRequest part = request; part != null; part = part.following) {
+        AppendResult where = part.where;
+        if (where != null && !where.isDuplicate()) {
+          int position = (int) (where.position() - segment.first());
+          segment.offsets().add(position, first + part.offset);
+        }
       }
     }
     boolean isSynced = isSyncedEach && batch.stream().anyMatch(AppendRequest::isNew);
@@ -577,9 +633,7 @@ final class Appender {
   /** Rolls back the records that could not be written, and every decision that depended on them. */
   private void rollBack(Reason reason, Throwable why) {
     for (AppendRequest request : batch.reversed()) {
-      if (request.isWritten() && request.kind != Kind.DELETION && request.kind != Kind.RESET) {
-        index.recent().undo(request.indexed(), request.idDigest);
-      }
+      undo(request);
       request.fail(reason, why);
     }
     deletions.clear();

@@ -11,12 +11,15 @@ import io.hydrion.event.StreamVersions;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.OpenFiles;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
@@ -27,6 +30,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
@@ -60,7 +64,8 @@ public final class EventStore implements Closeable {
   /** Expects that there is such a stream. */
   public static final long STREAM_EXISTS = -2;
 
-  private static final String LOCK = "events.lock";
+  /** How many events after a loss the index may keep in memory. */
+  private static final int UNFLUSHED_MAX = 1 << 20;
 
   /**
    * The store's dependencies, which tests can replace.
@@ -95,6 +100,7 @@ public final class EventStore implements Closeable {
   private final EventStoreThreads threads;
   private final Closeable lock;
   private final OpenFiles files;
+  private final DiskHealth health;
   final EventIndex index;
   final SegmentWriter writer;
   final Subscriptions subscriptions = new Subscriptions();
@@ -113,8 +119,8 @@ public final class EventStore implements Closeable {
   /**
    * Opens the store in a directory, creating the directory (but not its parents) if necessary.
    *
-   * @throws io.hydrion.persistence.log.LogDamageException when the events are damaged; a torn tail
-   *     left by a crash is silently truncated
+   * @throws LogDamageException when files of events are missing; a torn tail left by a crash is
+   *     silently truncated
    * @throws java.nio.file.FileSystemException when another process uses the directory
    */
   public static EventStore open(Path directory, SyncPolicy durability) throws IOException {
@@ -146,10 +152,11 @@ public final class EventStore implements Closeable {
     Disk disk = environment.disk;
     threads = environment.threads;
     disk.createDirectory(directory);
-    lock = disk.lock(directory.resolve(LOCK));
+    lock = EventSegments.lock(disk, directory);
     files = new OpenFiles(disk);
     try {
       EventSegments segments = new EventSegments(disk, directory, files);
+      health = segments.health();
       long end = segments.open();
       index =
           new EventIndex(
@@ -175,19 +182,37 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Indexes the events that the index files do not cover yet. */
+  /**
+   * Indexes the events that the index files do not cover yet. If damage has taken some, the index
+   * is incomplete: it stays in memory, and the store is only read.
+   */
   private void fillIndex(EventSegments segments, long end) throws IOException {
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(index.end());
-    while (cursor.next()) {
+    LogDamageException loss = null;
+    while (true) {
+      try {
+        if (!cursor.next()) {
+          break;
+        }
+      } catch (LogDamageException e) {
+        loss = e;
+        continue;
+      }
       EventRecord record = cursor.record();
-      if (index.added(record.position())) { // even if many earlier events were scavenged
+      if (loss != null && record.position() - index.end() > UNFLUSHED_MAX) {
+        throw loss;
+      }
+      if (loss == null && index.added(record.position())) { // even if many were scavenged
         index.flush();
       }
       Digest name = record.stream(index.seed());
       Digest stream = index.current(name);
       switch (record.kind()) {
         case EVENT, ERASED -> {
+          if (loss != null) {
+            indexLost(stream, record, loss);
+          }
           index.recent().add(stream, record.version(), record.position());
           if (record.hasId()) {
             AppendResult where = new AppendResult(record.position(), record.version(), false);
@@ -202,8 +227,24 @@ public final class EventStore implements Closeable {
         }
       }
     }
-    if (index.added(end)) {
+    if (loss == null && index.added(end)) {
       index.flush();
+    }
+    LogDamageException damage = loss == null ? segments.damageAtEnd() : loss;
+    if (damage != null) {
+      writer.refuse(damage);
+    }
+  }
+
+  /** Points the lost versions before a record at that record, so that a reader notices them. */
+  private void indexLost(Digest stream, EventRecord record, LogDamageException loss)
+      throws IOException {
+    long expected = index.nextVersion(stream);
+    if (expected > record.version() || record.version() - expected > UNFLUSHED_MAX) {
+      throw loss;
+    }
+    for (long version = expected; version < record.version(); version++) {
+      index.recent().add(stream, version, record.position());
     }
   }
 
@@ -222,14 +263,43 @@ public final class EventStore implements Closeable {
    */
   public CompletableFuture<AppendResult> append(
       String stream, NewEvent event, long expectedVersion) {
+    return append(stream, List.of(event), expectedVersion);
+  }
+
+  /**
+   * Appends several events to a stream atomically: readers, replicas and a restart after a crash
+   * find all of them or none. The result is the location of the last one.
+   *
+   * <p>If the stream has had all of their ids, nothing is appended, as for one event. If it has had
+   * only some, the append fails.
+   *
+   * @param events 1 to {@link NewEvent#COUNT_MAX}; several may have {@link Event#DATA_MAX} bytes
+   *     together, with their texts
+   * @param expectedVersion the version that the first one must get, or a constant as for one event
+   */
+  public CompletableFuture<AppendResult> append(
+      String stream, List<NewEvent> events, long expectedVersion) {
     byte[] name = name(stream);
-    byte[] id = text(event.id());
-    byte[] type = text(event.type());
     checkVersion(expectedVersion);
-    checkData(event.data());
-    return appender.submit(
-        new AppendRequest(
-            Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
+    if (events.isEmpty() || events.size() > NewEvent.COUNT_MAX) {
+      throw new IllegalArgumentException("an append has 1 to " + NewEvent.COUNT_MAX + " events");
+    }
+    Digest digest = reader.digest(name);
+    List<AppendRequest> parts = new ArrayList<>(events.size());
+    long bytes = 0;
+    for (NewEvent event : events) {
+      checkData(event.data());
+      Content content =
+          new Content(
+              name, text(event.id()), text(event.type()), text(event.metadata()), event.data());
+      bytes += content.size();
+      if (events.size() > 1 && bytes > Event.DATA_MAX) {
+        throw new IllegalArgumentException("events of more than " + Event.DATA_MAX + " bytes");
+      }
+      long expected = parts.isEmpty() ? expectedVersion : ANY_VERSION;
+      parts.add(new AppendRequest(Kind.EVENT, digest, content, expected));
+    }
+    return appender.submit(AppendRequest.link(parts));
   }
 
   /** As {@link #append}, but completes only when the event is synced, whatever the policy. */
@@ -315,7 +385,8 @@ public final class EventStore implements Closeable {
 
   /**
    * Publishes existing events and then new ones, each once and in order, at the subscriber's pace.
-   * The subscriber may block. Completes when the store is closed.
+   * The subscriber may block. It also gets {@link Event#isDeletion deletions}. Completes when the
+   * store is closed.
    */
   public Flow.Publisher<Event> subscribe(Selection which) {
     return events(which, true);
@@ -453,6 +524,16 @@ public final class EventStore implements Closeable {
       threads.stop();
       writer.close();
     }
+  }
+
+  /** Whether damage has been found in a file since the store was opened. */
+  public boolean isDamaged() {
+    return health.isDamaged();
+  }
+
+  /** False while the disk is full or failing, or damage keeps the store from appending. */
+  public boolean isWritable() {
+    return health.isWritable() && writer.failure() == null;
   }
 
   /** The estimated memory of the index and of appends that wait, in bytes. */
