@@ -68,8 +68,8 @@ public final class Transactions {
     if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
     }
-    if (!tryQueue(transaction, request) && !tryQueue(transaction, request)) {
-      return false; // the first failure may be another thread's taking the room that was made
+    if (!queue(transaction, request)) {
+      return false;
     }
     if (request.byteCount()
         > LARGE) { // its query buffer is about to be released, and must not count too
@@ -84,17 +84,20 @@ public final class Transactions {
     return true;
   }
 
-  private boolean tryQueue(Transaction transaction, Request request) {
-    if (transaction.memory() + request.byteCount() > LARGE
-        && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
-      return false;
+  private boolean queue(Transaction transaction, Request request) {
+    for (int attempt = 0; attempt < CommandExecutor.REPEATS_MAX; attempt++) {
+      if (transaction.memory() + request.byteCount() > LARGE
+          && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
+        return false;
+      }
+      try {
+        transaction.add(request.queue());
+        return true;
+      } catch (StoreFullException e) {
+        // Another thread has taken the room.
+      }
     }
-    try {
-      transaction.add(request.queue());
-      return true;
-    } catch (StoreFullException e) {
-      return false;
-    }
+    return false;
   }
 
   private void select(Transaction transaction, Request request) {
