@@ -1,20 +1,17 @@
-# Builds the jars with Maven, links a Java runtime that holds only what they use, and trains the
-# start-up cache with exactly the files of the final image, at the paths that they have there.
-FROM maven:3.9-eclipse-temurin-25 AS build
+# The image is the release archive on Debian. With KERNELS=cuda, it has the kernels for a GPU too.
+ARG KERNELS=archive
+
+FROM maven:3.9-eclipse-temurin-25 AS archive
 WORKDIR /src
-COPY pom.xml ./
-# Without sources this only fetches what the build needs: a layer to keep.
-RUN mvn -B -ntp -q -Dquick package && rm -rf target
-COPY hydrion ./
-COPY docker docker
-COPY gpu/runtime /opt/hydrion/gpu/runtime
-COPY src/main src/main
-RUN mvn -B -ntp -q -Dquick package && docker/runtime-image /opt/java \
- && mkdir -p /opt/hydrion/target \
- && cp -p hydrion docker/healthcheck docker/node /opt/hydrion/ \
- && cp -pr target/hydrion.jar target/lib /opt/hydrion/target/ \
- && HYDRION_JAVA_HOME=/opt/java /opt/hydrion/hydrion build cluster \
- && ls /opt/hydrion/target/hydrion-*.aot
+COPY . .
+RUN --mount=type=cache,target=/root/.m2 mvn -B -ntp -q -Dquick -Prelease package \
+ && mkdir /opt/hydrion && tar -xzf target/hydrion-*.tar.gz -C /opt/hydrion --strip-components 1
+
+FROM nvidia/cuda:13.0.1-devel-ubuntu22.04 AS cuda
+COPY --from=archive /opt/hydrion /opt/hydrion
+RUN /opt/hydrion/hydrion build gpu
+
+FROM ${KERNELS} AS chosen
 
 FROM debian:bookworm-slim
 # The health check speaks TLS through openssl.
@@ -22,9 +19,11 @@ RUN apt-get update && apt-get install -y --no-install-recommends openssl && rm -
 RUN groupadd --system --gid 999 hydrion \
  && useradd --system --uid 999 --gid hydrion --home-dir /data --shell /usr/sbin/nologin hydrion \
  && install -d -o hydrion -g hydrion /data
-COPY --from=build /opt/java /opt/java
-COPY --from=build /opt/hydrion /opt/hydrion
-ENV HYDRION_JAVA_HOME=/opt/java PATH=/opt/hydrion:$PATH
+COPY --from=chosen /opt/hydrion /opt/hydrion
+COPY docker/healthcheck docker/node /opt/hydrion/
+# The start-up caches hold only for the files, and their paths, with which they were made.
+RUN /opt/hydrion/hydrion build cluster && test -s /opt/hydrion/server-*.aot
+ENV PATH=/opt/hydrion:$PATH
 USER hydrion
 WORKDIR /data
 VOLUME /data

@@ -4,6 +4,8 @@
 # One server or many: they find each other. Any of them serves any client. Docker picks their ports
 # from the ranges below, not always from the start: `docker compose ps` shows them.
 # CLUSTER=no starts a server that is no cluster, with databases and commands over any keys.
+#
+# docker compose up -d --wait gpu   starts a single server with the GPU instead; it needs NVIDIA's Container Toolkit.
 services:
   hydrion:
     build: .
@@ -21,7 +23,7 @@ services:
     volumes:
       - ./conf/cluster.conf:/etc/hydrion/cluster.conf:ro
       - data:/data
-    healthcheck:
+    healthcheck: &healthcheck
       test: ["CMD", "/opt/hydrion/healthcheck"]
       interval: 5s
       timeout: 3s
@@ -31,5 +33,29 @@ services:
     stop_grace_period: 30s
     restart: unless-stopped
 
+  gpu:
+    profiles: [gpu]
+    build:
+      context: .
+      args:
+        KERNELS: cuda
+    image: hydrion:gpu
+    ports:
+      - "127.0.0.1:6379:6379"
+      - "127.0.0.1:9080:9080"
+    volumes:
+      - gpu-data:/data
+    deploy:
+      resources:
+        reservations:
+          devices:
+            - driver: nvidia
+              count: 1
+              capabilities: [gpu]
+    healthcheck: *healthcheck
+    stop_grace_period: 30s
+    restart: unless-stopped
+
 volumes:
   data:
+  gpu-data:

@@ -10,10 +10,17 @@
   <packaging>jar</packaging>
   <name>Hydrion</name>
   <description>A Redis-compatible cache server for the JVM, standalone or embedded</description>
+  <licenses>
+    <license>
+      <name>MIT</name>
+    </license>
+  </licenses>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
+    <!-- The time of every file in a jar or archive, so that two builds give the same bytes. -->
+    <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- The library runs on Java 21 and later; src/main/java25 and the tests have what 25 brings. -->
     <maven.compiler.release>21</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
@@ -25,6 +32,7 @@
     <fastutil.version>8.5.18</fastutil.version>
     <jackson.version>2.21.8</jackson.version>
     <picocli.version>4.7.7</picocli.version>
+    <jline.version>4.6.0</jline.version>
     <log4j.version>2.26.1</log4j.version>
     <slf4j.version>2.0.18</slf4j.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
@@ -65,6 +73,10 @@
     <jacoco.argLine/>
     <!-- The enforcer skips optional libraries; mvn -Doptional=false validate checks them too. -->
     <optional>true</optional>
+    <!-- The groups of the jars that stay off the class path until DeferredJars adds them. -->
+    <deferred.groups>
+      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq
+    </deferred.groups>
     <!-- The tag of the tests that only the profile `long-tests` runs. -->
     <test.excluded>long</test.excluded>
     <!-- How many at the same time; see the profile `parallel-tests`. -->
@@ -313,6 +325,21 @@
       <groupId>org.hdrhistogram</groupId>
       <artifactId>HdrHistogram</artifactId>
       <version>${hdrhistogram.version}</version>
+    </dependency>
+
+    <!-- The prompt of hydrion cli -->
+    <dependency>
+      <groupId>org.jline</groupId>
+      <artifactId>jline-reader</artifactId>
+      <version>${jline.version}</version>
+      <optional>${optional}</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.jline</groupId>
+      <artifactId>jline-terminal-ffm</artifactId>
+      <version>${jline.version}</version>
+      <scope>runtime</scope>
+      <optional>${optional}</optional>
     </dependency>
 
     <!-- The messages of Arrow's IPC format -->
@@ -579,16 +606,29 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-clean-plugin</artifactId>
         <version>3.5.0</version>
+        <executions>
+          <!-- Every jar in lib/deferred is loaded, so none of an earlier build may stay. -->
+          <execution>
+            <id>stale-jars</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>clean</goal>
+            </goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets>
+                <fileset>
+                  <directory>${project.build.directory}/lib</directory>
+                </fileset>
+              </filesets>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
-        <configuration>
-          <nonFilteredFileExtensions>
-            <nonFilteredFileExtension>fatbin</nonFilteredFileExtension>
-          </nonFilteredFileExtensions>
-        </configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -728,7 +768,21 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
+              <excludeGroupIds>${deferred.groups}</excludeGroupIds>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
+            </configuration>
+          </execution>
+          <!-- The manifest names these too, but in lib, where the JVM finds none of them. -->
+          <execution>
+            <id>deferred-jars</id>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <includeGroupIds>${deferred.groups}</includeGroupIds>
+              <outputDirectory>${project.build.directory}/lib/deferred</outputDirectory>
             </configuration>
           </execution>
         </executions>
@@ -1086,6 +1140,67 @@
                   </sourceFileIncludes>
                   <doclint>all,-missing</doclint>
                   <failOnWarnings>true</failOnWarnings>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <!-- The archive: docs/installing.md -->
+          <plugin>
+            <groupId>org.cyclonedx</groupId>
+            <artifactId>cyclonedx-maven-plugin</artifactId>
+            <version>2.9.3</version>
+            <executions>
+              <execution>
+                <id>sbom</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>makeBom</goal>
+                </goals>
+                <configuration>
+                  <projectType>application</projectType>
+                  <outputFormat>json</outputFormat>
+                  <includeProvidedScope>false</includeProvidedScope>
+                  <skipNotDeployed>false</skipNotDeployed>
+                  <skipAttach>true</skipAttach>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>archive-contents</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>${project.basedir}/release/prepare</executable>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-assembly-plugin</artifactId>
+            <version>3.8.0</version>
+            <executions>
+              <execution>
+                <id>archive</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>single</goal>
+                </goals>
+                <configuration>
+                  <descriptors>
+                    <descriptor>release/archive.xml</descriptor>
+                  </descriptors>
+                  <finalName>hydrion-${project.version}</finalName>
+                  <appendAssemblyId>false</appendAssemblyId>
+                  <attach>false</attach>
+                  <tarLongFileMode>posix</tarLongFileMode>
                 </configuration>
               </execution>
             </executions>

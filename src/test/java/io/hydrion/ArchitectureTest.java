@@ -67,7 +67,7 @@ class ArchitectureTest {
           command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
           command.replication command.cluster command.info command.server
-          engine backup cli . junit
+          engine backup cli.shell cli . junit
           """);
 
   /** What every package may use. */

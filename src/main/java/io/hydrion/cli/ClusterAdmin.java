@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.backup.Deployment;
 import io.hydrion.backup.Member;
 import io.hydrion.backup.Reimport;
+import io.hydrion.cli.shell.RespConnection;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -112,14 +113,16 @@ public final class ClusterAdmin extends Tool {
   }
 
   private int leave() throws IOException {
-    try (RespConnection node = new RespConnection(host, port, tls, password, Integer.MAX_VALUE)) {
+    try (RespConnection node =
+        new RespConnection(host, port, tls.context(), password, Integer.MAX_VALUE)) {
       out.println(node.call("CLUSTER", "LEAVE"));
       return 0;
     }
   }
 
   private int recover() throws IOException {
-    try (RespConnection node = new RespConnection(host, port, tls, password, Integer.MAX_VALUE)) {
+    try (RespConnection node =
+        new RespConnection(host, port, tls.context(), password, Integer.MAX_VALUE)) {
       if (forgets) {
         node.call("CLUSTER", "RECOVER", "FORGET");
       } else {
@@ -171,7 +174,8 @@ public final class ClusterAdmin extends Tool {
     Map<String, String> info;
     List<Member> nodes;
     List<String> problems;
-    try (RespConnection any = new RespConnection(host, port, tls, password, TIMEOUT_MILLIS)) {
+    try (RespConnection any =
+        new RespConnection(host, port, tls.context(), password, TIMEOUT_MILLIS)) {
       info = fields(any.call("CLUSTER", "INFO"));
       problems = problems(any, info);
       nodes =
@@ -264,7 +268,7 @@ public final class ClusterAdmin extends Tool {
 
   private @Nullable Details details(Member member, Map<String, Member> byId) {
     try (RespConnection node =
-        new RespConnection(member.host(), member.port(), tls, password, TIMEOUT_MILLIS)) {
+        new RespConnection(member.host(), member.port(), tls.context(), password, TIMEOUT_MILLIS)) {
       String keys = node.call("DBSIZE");
       if (!node.call("CLUSTER", "MYID").equals(member.id())) {
         return null; // another node has its address, as after the loss of its directory

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.util.Version;
 import java.io.PrintStream;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -33,10 +34,13 @@ public final class Main {
   public static void main(String[] args) {
     List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
     List<String> options = words.subList(1, words.size());
+    if (words.getFirst().equals("train") && options.size() == 2) { // for the launcher
+      System.exit(Training.run(System.out, Path.of(options.get(1)), options.get(0).equals("node")));
+    }
     if (words.getFirst().equals("serve")) {
       options = Serve.optionsOfServe(options, System.getenv());
     }
-    Serve serve = new Serve(System.out, System.err, System.in, options);
+    Serve serve = new Serve(System.out, System.err, System.in, options, System.getenv());
     // A server's options are directives, which config parses. Loading picocli would take 0.2 s.
     if (List.of("server", "serve").contains(words.getFirst())
         && words.stream().noneMatch(List.of("-h", "--help", "-v", "--version")::contains)) {
@@ -45,6 +49,7 @@ public final class Main {
     PrintStream out = System.out;
     Tool[] tools = {
       serve,
+      new ShellTool(out, System.err, System.in),
       new CheckConfig(out, System.getenv()),
       new CheckRdb(out),
       new CheckLog(out, System.in),
@@ -54,7 +59,8 @@ public final class Main {
       new BackupTool(out),
       new RestoreTool(out),
       new ImportTool(out, System.in),
-      new ClusterAdmin(out)
+      new ClusterAdmin(out),
+      new Completion(out)
     };
     System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
   }
@@ -64,7 +70,8 @@ public final class Main {
     line.getCommandSpec()
         .version("Hydrion server v=" + Version.text() + " java=" + Runtime.version() + " bits=64");
     for (Tool tool : tools) {
-      line.addSubcommand(tool);
+      // The arguments of a server's command may begin with a minus.
+      line.addSubcommand(new CommandLine(tool).setStopAtPositional(tool instanceof ShellTool));
     }
     PrintWriter writer = new PrintWriter(out, true, UTF_8);
     return line.setCaseInsensitiveEnumValuesAllowed(true)

@@ -58,12 +58,19 @@ final class Serve extends Tool {
   private final PrintStream err;
   private final InputStream in;
   private final List<String> args;
+  private final Map<String, String> environment;
 
-  Serve(PrintStream out, PrintStream err, InputStream in, List<String> args) {
+  Serve(
+      PrintStream out,
+      PrintStream err,
+      InputStream in,
+      List<String> args,
+      Map<String, String> environment) {
     super(out);
     this.err = err;
     this.in = in;
     this.args = args;
+    this.environment = environment;
   }
 
   /** Translates the options of {@code serve}, which memstore's users know, to those of a server. */
@@ -85,7 +92,7 @@ final class Serve extends Tool {
   int run() {
     Config config;
     try {
-      config = Config.load(args, System.getenv(), in);
+      config = Config.load(args, environment, in);
     } catch (ConfigException e) {
       err.println(e.report("Hydrion " + Version.text()));
       return 1;

@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.shell.RespConnection;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.client.EventClient;
@@ -55,7 +56,7 @@ interface StressClient extends AutoCloseable {
 
     Resp(String host, int port, TlsOptions tls, @Nullable String password, String stream)
         throws IOException {
-      this(new RespConnection(host, port, tls, password, TIMEOUT_MILLIS), stream);
+      this(new RespConnection(host, port, tls.context(), password, TIMEOUT_MILLIS), stream);
     }
 
     @Override

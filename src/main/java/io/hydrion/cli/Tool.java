@@ -33,11 +33,15 @@ public abstract class Tool implements Callable<Integer> {
   public final Integer call() {
     String problem = validate();
     if (problem != null) {
-      throw new CommandLine.ParameterException(requireNonNull(spec).commandLine(), problem);
+      throw new CommandLine.ParameterException(spec().commandLine(), problem);
     }
     int status = run();
     out.flush();
     return status;
+  }
+
+  final CommandSpec spec() {
+    return requireNonNull(spec);
   }
 
   /** What is wrong with the options; null: nothing. */

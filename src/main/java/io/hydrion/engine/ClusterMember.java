@@ -29,6 +29,7 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
 import io.hydrion.session.AdmissionControl;
 import io.hydrion.store.Keyspace;
+import io.hydrion.util.DeferredJars;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
@@ -72,6 +73,7 @@ final class ClusterMember implements AutoCloseable {
     boolean isAnywhere = settings.isEphemeral(PORT) && settings.get(CLUSTER_PORT) == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
     Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
+    DeferredJars.load();
     try {
       RaftQuorum quorum =
           new RaftQuorum(

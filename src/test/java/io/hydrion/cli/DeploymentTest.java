@@ -59,7 +59,7 @@ class DeploymentTest {
   @Test
   void composeFile_hasOneServiceThatScales() throws IOException {
     JsonNode services = YAML.readTree(Path.of("docker-compose.yml").toFile()).get("services");
-    assertThat(services.size()).isEqualTo(1);
+    assertThat(services).filteredOn(each -> !each.has("profiles")).hasSize(1);
     String name = services.fieldNames().next();
     JsonNode service = services.get(name);
 

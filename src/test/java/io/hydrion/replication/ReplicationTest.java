@@ -514,7 +514,7 @@ public class ReplicationTest {
     }
   }
 
-  /** The steps of the README, while a client counts: it moves on when Redis refuses a write. */
+  /** The steps of docs/tour.md, while a client counts: it moves on when Redis refuses a write. */
   @Test
   void movingFromRedisUnderLoad_losesNothing() throws Exception {
     int oldPort = start("redis-server");

@@ -1,5 +1,6 @@
 package io.hydrion.store.tier;
 
+import io.hydrion.util.DeferredJars;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -12,6 +13,7 @@ public final class RocksProvider implements StorageEngine.Provider {
 
   @Override
   public StorageEngine open(Path directory, long memoryBytes) throws IOException {
+    DeferredJars.load();
     try {
       return RocksEngine.open(directory, memoryBytes);
     } catch (LinkageError | RuntimeException e) {

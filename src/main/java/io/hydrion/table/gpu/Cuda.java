@@ -2,14 +2,10 @@ package io.hydrion.table.gpu;
 
 import static org.bytedeco.cuda.global.cudart.*;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import org.bytedeco.cuda.cudart.CUctx_st;
 import org.bytedeco.cuda.cudart.CUfunc_st;
 import org.bytedeco.cuda.cudart.CUmod_st;
@@ -77,17 +73,9 @@ final class Cuda implements Device {
     check("cuDeviceGetName", cuDeviceGetName(stage, NAME_MAX, device));
     name = stage.getString(); // ends at the first zero as long as the pointer has no capacity
     stage.capacity(STAGE_BYTES);
-    byte[] fatbin = fatbin();
+    byte[] fatbin = Driver.kernels();
     check("cuMemAllocHost", cuMemAllocHost(image, fatbin.length));
     check("cuModuleLoadData", cuModuleLoadData(module, image.put(fatbin)));
-  }
-
-  private static byte[] fatbin() {
-    try (InputStream in = Cuda.class.getResourceAsStream("kernels.fatbin")) {
-      return Objects.requireNonNull(in, "kernels.fatbin is missing").readAllBytes();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
   }
 
   private ByteBuffer staged() {

@@ -1,10 +1,21 @@
 package io.hydrion.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.util.DeferredJars;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
 final class Driver {
+  /** The system property that names the folder into which gpu/build has compiled. */
+  static final String FOLDER = "hydrion.gpu.folder";
+
+  private static final String NOT_BUILT =
+      "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/tables.md";
+
   /** The JVM tries to initialize a class only once, so the reason has to be remembered. */
   @GuardedBy("Driver.class")
   private static @Nullable String failure;
@@ -13,6 +24,7 @@ final class Driver {
 
   /** Opens the first device. */
   static synchronized Device open() throws DeviceException {
+    DeferredJars.load();
     if (failure == null) {
       try {
         return Cuda.open();
@@ -21,6 +33,19 @@ final class Driver {
       }
     }
     throw new DeviceException(failure, false);
+  }
+
+  /** The compiled kernels. */
+  static byte[] kernels() throws DeviceException {
+    String folder = System.getProperty(FOLDER);
+    if (folder == null || !Files.exists(Path.of(folder, "kernels.fatbin"))) {
+      throw new DeviceException(NOT_BUILT, false);
+    }
+    try {
+      return Files.readAllBytes(Path.of(folder, "kernels.fatbin"));
+    } catch (IOException e) {
+      throw new DeviceException("the kernels can't be read: " + OsErrors.text(e), false);
+    }
   }
 
   private static String explain(LinkageError error) {
@@ -36,7 +61,7 @@ final class Driver {
       return "NVIDIA's driver (libcuda.so.1) is not installed";
     }
     if (message.contains("libcudart.so.13: cannot open")) {
-      return "the CUDA 13 runtime (libcudart.so.13) is not installed; see docs/tables.md";
+      return NOT_BUILT;
     }
     return "the native library of org.bytedeco:cuda can't be loaded: " + message;
   }

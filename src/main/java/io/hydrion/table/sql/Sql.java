@@ -6,6 +6,7 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.util.DeferredJars;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -78,6 +79,7 @@ public final class Sql {
     if (known != null) {
       return known;
     }
+    DeferredJars.load();
     Statement planned;
     try {
       planned = Planner.plan(key.text, tables, check);

@@ -13,6 +13,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.condition.OS;
 
@@ -31,19 +32,21 @@ final class CudaDriver {
   /** Loads the emulator under the driver's name, so that the binding is linked against it. */
   @SuppressWarnings("restricted")
   static synchronized void install() {
-    boolean isX86 = System.getProperty("os.arch").equals("amd64");
-    if (isX86) {
-      System.setProperty(
-          "org.bytedeco.javacpp.platform.preloadpath",
-          SOURCES.resolve("runtime/x86_64").toAbsolutePath().toString());
+    if (isLoaded) {
+      return;
     }
-    if (isEmulated() && !isLoaded) {
+    Path folder = Path.of("target/gpu").toAbsolutePath(); // of ./hydrion build gpu
+    if (isEmulated()) {
       assumeTrue(
-          OS.LINUX.isCurrentOs() && isX86 && hasCompiler(),
+          OS.LINUX.isCurrentOs() && System.getProperty("os.arch").equals("amd64") && hasCompiler(),
           "the emulator needs g++ on Linux for x86-64");
-      System.load(build());
-      isLoaded = true;
+      Path emulator = build();
+      System.load(emulator.toString());
+      folder = emulator.getParent();
     }
+    System.setProperty("org.bytedeco.javacpp.platform.preloadpath", folder.toString());
+    System.setProperty(Driver.FOLDER, folder.toString());
+    isLoaded = true;
   }
 
   static boolean isEmulated() {
@@ -80,13 +83,20 @@ final class CudaDriver {
     }
   }
 
-  private static String build() {
+  /** Builds the emulator, and beside it what gpu/build would. */
+  private static Path build() {
     try {
       Path folder = Files.createTempDirectory("hydrion-gpu");
       Path to = folder.resolve("emulator.so");
       folder.toFile().deleteOnExit(); // after the file in it: the last comes first
       to.toFile().deleteOnExit();
-      String failure =
+      // The emulator has the kernels in it, and looks only at the magic number of their binary.
+      Files.write(folder.resolve("kernels.fatbin"), HexFormat.of().parseHex("50ed55ba"))
+          .toFile()
+          .deleteOnExit();
+      folder.resolve("libcudart.so.13").toFile().deleteOnExit();
+      String failure = run(SOURCES.resolve("stub").toString(), folder.toString());
+      failure +=
           run(
               "g++",
               "-std=c++17",
@@ -102,7 +112,7 @@ final class CudaDriver {
       if (!failure.isEmpty()) {
         throw new AssertionError(failure);
       }
-      return to.toString();
+      return to;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -3,42 +3,17 @@ package io.hydrion.table.gpu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The kernels' sources, their binaries and what Java knows of them fit together. */
+/** The kernels' sources and what Java knows of them fit together. */
 class GpuKernelsTest {
   private static final Path SOURCES = Path.of("gpu");
-
-  @Test
-  void binaries_areOfTheseSources() throws IOException, NoSuchAlgorithmException {
-    List<Path> files = new ArrayList<>();
-    try (Stream<Path> all = Files.list(SOURCES)) {
-      all.filter(file -> file.toString().endsWith(".h")).sorted().forEach(files::add);
-    }
-    files.add(SOURCES.resolve("kernels.cu"));
-    MessageDigest digest = MessageDigest.getInstance("SHA-256");
-    for (Path file : files) {
-      digest.update(Files.readAllBytes(file));
-    }
-    try (InputStream in = GpuEngine.class.getResourceAsStream("kernels.sha256")) {
-      assertThat(new String(in.readAllBytes(), StandardCharsets.UTF_8).strip())
-          .as("run gpu/build after each change of the kernels")
-          .isEqualTo(HexFormat.of().formatHex(digest.digest()));
-    }
-  }
 
   private static List<String> constants(String file, String type) throws IOException {
     String source = Files.readString(SOURCES.resolve(file)).replaceAll("//[^\n]*", "");

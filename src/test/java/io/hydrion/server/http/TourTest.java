@@ -16,9 +16,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs what the README shows of HTTP, as it is written there; only the ports are others. */
+/** Runs what the tour shows of HTTP, as it is written there; only the ports are others. */
 @Timeout(60)
-class ReadmeTest {
+class TourTest {
   private static final String FENCE = "```";
 
   @TempDir Path directory;
@@ -26,14 +26,14 @@ class ReadmeTest {
   /**
    * A command of a shell.
    *
-   * @param output what the README says that it prints; null when it does not
+   * @param output what the tour says that it prints; null when it does not
    */
   private record Example(String command, String output) {}
 
   /** The examples of all code blocks with curl. A command goes on while a quote is open. */
   private static List<Example> examples() throws IOException {
     List<Example> all = new ArrayList<>();
-    String[] parts = Files.readString(Path.of("README.md")).split(FENCE);
+    String[] parts = Files.readString(Path.of("docs/tour.md")).split(FENCE);
     for (int i = 1; i < parts.length; i += 2) {
       if (parts[i].startsWith("\n") && parts[i].contains("curl ")) {
         String open = "";
@@ -54,9 +54,8 @@ class ReadmeTest {
   }
 
   @Test
-  void examples_doWhatTheReadmeSays() throws Exception {
+  void examples_doWhatTheTourSays() throws Exception {
     assumeTrue(RealRedis.isInstalled("redis-cli") && RealRedis.isInstalled("curl"));
-    Files.writeString(directory.resolve("report.json"), "{}");
     int curls = 0;
     try (HttpServerFixture http = new HttpServerFixture()) {
       for (Example example : examples()) {
@@ -65,7 +64,7 @@ class ReadmeTest {
                 .command
                 .replace("localhost:9080", "127.0.0.1:" + http.server.httpPort())
                 .replace("redis-cli", "redis-cli -e -p " + http.server.port());
-        if (command.startsWith("curl ") || command.startsWith("redis-cli ")) {
+        if (!command.startsWith("grpcurl ")) {
           run(command, example.output);
           curls += command.startsWith("curl ") ? 1 : 0;
         }

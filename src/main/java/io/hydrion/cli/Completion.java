@@ -1,0 +1,21 @@
+package io.hydrion.cli;
+
+import java.io.PrintStream;
+import picocli.AutoComplete;
+import picocli.CommandLine.Command;
+
+/** Prints the script that completes the options of all tools. */
+@Command(
+    name = "completion",
+    description = "Prints the completion for bash and zsh: source <(hydrion completion)")
+final class Completion extends Tool {
+  Completion(PrintStream out) {
+    super(out);
+  }
+
+  @Override
+  int run() {
+    out.print(AutoComplete.bash("hydrion", spec().root().commandLine()));
+    return 0;
+  }
+}

@@ -1,0 +1,120 @@
+package io.hydrion.cli;
+
+import io.hydrion.cli.shell.Prompt;
+import io.hydrion.cli.shell.ReplyPrinter;
+import io.hydrion.cli.shell.Shell;
+import io.hydrion.cli.shell.ShellSession;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Runs a {@link Shell}. */
+@Command(
+    name = "cli",
+    sortOptions = false,
+    description = {
+      "Runs commands on a server: the one given, those on standard input, or those typed at a"
+          + " prompt.",
+      "It follows the redirects of a cluster. The exit status is 1 after an error."
+    })
+public final class ShellTool extends Tool {
+  @Option(names = "--host", description = "default: ${DEFAULT-VALUE}")
+  private String host = "127.0.0.1";
+
+  @Option(
+      names = {"-p", "--port"},
+      description = "default: ${DEFAULT-VALUE}")
+  private int port = 6379;
+
+  @Option(names = "--user", description = "an ACL user")
+  private @Nullable String user;
+
+  @Option(
+      names = {"-a", "--password"},
+      description = "default: $HYDRION_REQUIREPASS")
+  private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
+
+  @Option(names = "-n", description = "a database's number or a store's name")
+  private String database = "0";
+
+  @Option(names = "-x", description = "read the last argument from standard input")
+  private boolean readsArgument;
+
+  @Option(
+      names = "--raw",
+      negatable = true,
+      description = "print values as they are; default unless the output is a terminal")
+  private @Nullable Boolean isRaw;
+
+  @Option(names = "--history", paramLabel = "FILE", description = "default: ~/.hydrion_history")
+  private Path history = Path.of(System.getProperty("user.home"), ".hydrion_history");
+
+  @Mixin private TlsOptions tls = new TlsOptions();
+
+  @Parameters(paramLabel = "WORD", description = "a command and its arguments")
+  private List<String> command = new ArrayList<>();
+
+  private final PrintStream err;
+  private final InputStream in;
+
+  public ShellTool(PrintStream out, PrintStream err, InputStream in) {
+    super(out);
+    this.err = err;
+    this.in = in;
+  }
+
+  @Override
+  @Nullable String validate() {
+    if (port < 1 || port > 0xffff) {
+      return "no port " + port;
+    }
+    if (user != null && password == null) {
+      return "--user needs --password";
+    }
+    return readsArgument && command.isEmpty() ? "-x needs a command" : tls.validate();
+  }
+
+  @Override
+  @SuppressWarnings("SystemConsoleNull") // since Java 25 it is null again without a terminal
+  int run() {
+    boolean isInteractive = System.console() != null;
+    boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal"); // by the launcher
+    ReplyPrinter printer = new ReplyPrinter(out, err, isRaw == null ? !isWatched : isRaw);
+    List<String> credentials =
+        Stream.of(user, password).filter(Objects::nonNull).map(ShellTool::bytes).toList();
+    try (ShellSession session =
+        new ShellSession(host, port, tls.context(), credentials, bytes(database))) {
+      Shell shell = new Shell(session, printer);
+      if (command.isEmpty() && isInteractive) {
+        Prompt.run(shell, history);
+        return 0;
+      }
+      List<String> words = new ArrayList<>(command.stream().map(ShellTool::bytes).toList());
+      if (readsArgument) {
+        words.add(Bytes.string(in.readAllBytes()));
+      }
+      return (words.isEmpty() ? shell.runLines(in) : shell.run(words)) == Shell.Outcome.DONE
+          ? 0
+          : 1;
+    } catch (IOException e) {
+      err.println(OsErrors.textWithFile(e));
+      return 1;
+    }
+  }
+
+  private static String bytes(String text) {
+    return Bytes.string(Bytes.utf8(text));
+  }
+}

@@ -1,0 +1,97 @@
+package io.hydrion.cli.shell;
+
+import static io.hydrion.cli.shell.ShellSession.word;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.util.text.QuotedWords;
+import java.io.BufferedReader;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.InterruptedIOException;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** Runs commands and prints their replies. Words and lines have a character for each byte. */
+public final class Shell {
+  private static final Pattern STREAMING =
+      Pattern.compile("MONITOR|[PS]?SUBSCRIBE|EVENT\\.SUBSCRIBE(ALL)?");
+  private static final Pattern UNSUBSCRIBING = Pattern.compile("([PS]|EVENT\\.)?UNSUBSCRIBE");
+
+  /** After these, the server sends nothing or no RESP2. */
+  private static final Pattern REFUSED = Pattern.compile("(HELLO 3|P?SYNC|CLIENT REPLY)( .*)?");
+
+  /** What became of a command, from good to bad. */
+  public enum Outcome {
+    DONE,
+    REFUSED,
+    DISCONNECTED
+  }
+
+  final ShellSession session;
+  final ReplyPrinter printer;
+
+  public Shell(ShellSession session, ReplyPrinter printer) {
+    this.session = session;
+    this.printer = printer;
+  }
+
+  /** Runs a command for each line, until the input ends or the connection is lost. */
+  public Outcome runLines(InputStream in) throws IOException {
+    BufferedReader lines = new BufferedReader(new InputStreamReader(in, ISO_8859_1));
+    Outcome worst = Outcome.DONE;
+    for (String line; worst != Outcome.DISCONNECTED && (line = lines.readLine()) != null; ) {
+      Outcome outcome = runLine(line);
+      worst = outcome.compareTo(worst) > 0 ? outcome : worst;
+    }
+    return worst;
+  }
+
+  Outcome runLine(String line) {
+    List<String> words = QuotedWords.split(line);
+    if (words == null) {
+      printer.error("a quote is not closed, or not followed by a space");
+      return Outcome.REFUSED;
+    }
+    return words.isEmpty() ? Outcome.DONE : run(words);
+  }
+
+  /** Runs a command. A subscription goes on until the thread is interrupted or nobody reads. */
+  public Outcome run(List<String> words) {
+    String name = word(words, 0);
+    if (REFUSED.matcher(name + " " + word(words, 1)).matches()) {
+      printer.error("this client needs a reply in RESP2 to each command");
+      return Outcome.REFUSED;
+    }
+    try {
+      Object reply = session.execute(words);
+      printer.print(words, reply);
+      if (reply instanceof ReplyError) {
+        return Outcome.REFUSED;
+      }
+      if (name.equals("QUIT")) {
+        session.close();
+      } else if (!session.isInMulti() && STREAMING.matcher(name).matches()) {
+        while (printer.isRead()) {
+          printer.print(words, session.receive());
+        }
+        session.close();
+      } else if (!session.isInMulti() && UNSUBSCRIBING.matcher(name).matches()) {
+        for (int i = 2; i < words.size(); i++) {
+          printer.print(words, session.receive());
+        }
+      }
+      return Outcome.DONE;
+    } catch (InterruptedIOException e) {
+      return Outcome.DISCONNECTED;
+    } catch (IOException e) {
+      if (e instanceof EOFException && name.equals("SHUTDOWN")) {
+        return Outcome.DONE;
+      }
+      printer.error(session.address() + ": " + e.getMessage());
+      return Outcome.DISCONNECTED;
+    }
+  }
+}
