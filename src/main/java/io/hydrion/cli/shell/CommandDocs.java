@@ -97,10 +97,6 @@ final class CommandDocs {
     return Printable.line(Printable.abbreviate(text, TEXT_MAX));
   }
 
-  boolean isEmpty() {
-    return entries.isEmpty();
-  }
-
   /** The name of the command or subcommand with which these words begin. */
   private String name(List<String> words) {
     String both = word(words, 0) + " " + word(words, 1);

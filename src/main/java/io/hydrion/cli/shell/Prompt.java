@@ -3,6 +3,7 @@ package io.hydrion.cli.shell;
 import static io.hydrion.cli.shell.ShellSession.word;
 
 import io.hydrion.config.Directive;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
@@ -39,6 +40,9 @@ public final class Prompt {
   private final Terminal terminal;
   private final LineReader reader;
   private CommandDocs docs = new CommandDocs(List.of());
+
+  /** False until a server was reached, and the user has logged in. */
+  private boolean hasAskedForDocs;
 
   /** Runs on the terminal of this process, until the user leaves. */
   public static void run(Shell shell, Path history) throws IOException {
@@ -111,8 +115,8 @@ public final class Prompt {
       return Shell.Outcome.DONE;
     }
     Shell.Outcome outcome = shell.runLine(Bytes.string(Bytes.utf8(line)));
-    if (outcome == Shell.Outcome.DONE && docs.isEmpty() && hasSecret(line)) {
-      loadDocs(); // it may have been a login
+    if (outcome == Shell.Outcome.DONE && !hasAskedForDocs) {
+      loadDocs();
     }
     return outcome;
   }
@@ -120,7 +124,9 @@ public final class Prompt {
   private void loadDocs() {
     try {
       if (!shell.session.isInMulti()) {
-        docs = new CommandDocs(shell.session.execute(List.of("COMMAND", "DOCS")));
+        Object reply = shell.session.execute(List.of("COMMAND", "DOCS"));
+        docs = new CommandDocs(reply);
+        hasAskedForDocs = !(reply instanceof ReplyError e && e.message().startsWith("NOAUTH"));
       }
     } catch (IOException e) {
       shell.printer.error(shell.session.address() + ": " + e.getMessage());
@@ -145,7 +151,7 @@ public final class Prompt {
   }
 
   /** Errs on the safe side: a line with a mistake holds a password just as well. */
-  static boolean hasSecret(String line) {
+  private static boolean hasSecret(String line) {
     return Pattern.compile("[\\s'\"]+")
         .splitAsStream(line)
         .anyMatch(
