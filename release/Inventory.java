@@ -49,8 +49,8 @@ void main(String[] folders) throws IOException {
   StringBuilder notices =
       new StringBuilder(
           """
-          Hydrion comes with the following software, unchanged. The licences of the Java runtime are in
-          runtime/legal. The notices and licences that the libraries carry follow this list.
+          Hydrion comes with the following software, unchanged. This list is made from the libraries'
+          POMs; the notices and licences that they carry follow it. Those of Java are in runtime/legal.
 
           """);
   components.forEach(component -> notices.append(describe(component)));
