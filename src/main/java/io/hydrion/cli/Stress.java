@@ -186,7 +186,9 @@ public final class Stress extends Tool {
   private void load(StressClient client, long end) {
     byte[] data = new byte[size];
     long before = clock.nanos();
-    for (int i = 0; before < end; i++) {
+    for (int i = 0;
+        before < end || i < 2;
+        i++) { // a cold first request may take all of a short run
       boolean isRead = (i + 1L) * reads / 100 > (long) i * reads / 100;
       try {
         if (isRead) {
