@@ -108,7 +108,7 @@ class ShellToolTest {
     for (String header; (header = lines.readLine()) != null; ) {
       List<String> words = new ArrayList<>();
       for (int left = Integer.parseInt(header.substring(1)); left > 0; left--) {
-        var unused = lines.readLine();
+        var _ = lines.readLine();
         words.add(lines.readLine());
       }
       String reply = replies.apply(String.join(" ", words));
