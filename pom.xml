@@ -37,6 +37,7 @@
     <brotli4j.version>1.24.0</brotli4j.version>
     <scalecube.version>2.7.10</scalecube.version>
     <ratis.version>3.3.0</ratis.version>
+    <spring.version>6.2.19</spring.version>
     <jspecify.version>1.0.1</jspecify.version>
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
@@ -58,6 +59,10 @@
 
     <!-- Unchecked classes stay apart: the compiler does not look again at what is up to date. -->
     <main.classes>${project.build.directory}/classes</main.classes>
+    <!-- Where mvn install builds the library; the profile `release` adds sources and Javadoc. -->
+    <library>${project.build.directory}/library</library>
+    <library.sources/>
+    <library.javadoc/>
     <!-- The profile `bench` points these two at the JMH sources. -->
     <test.sources>src/test/java</test.sources>
     <test.classes>${project.build.directory}/test-classes</test.classes>
@@ -430,7 +435,7 @@
       <optional>${optional}</optional>
     </dependency>
 
-    <!-- Annotations, and the API that the JUnit extension in the main jar is written to -->
+    <!-- Annotations, and the APIs that the JUnit extension in the main jar is written to -->
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
@@ -446,6 +451,54 @@
       <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
       <optional>${optional}</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-beans</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-context</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-core</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-test</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
 
     <!-- Tests -->
@@ -733,15 +786,371 @@
           </execution>
         </executions>
       </plugin>
+      <!-- mvn install: the library for applications, see docs/embedding.md. Its jars contain their
+           dependencies under io.hydrion.shaded, and its POM names none. target/hydrion.jar stays as it is. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <version>1.8.0</version>
+        <executions>
+          <execution>
+            <id>library-pom</id>
+            <phase>install</phase>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+            <configuration>
+              <outputDirectory>${library}</outputDirectory>
+              <flattenedPomFilename>pom.xml</flattenedPomFilename>
+              <updatePomFile>false</updatePomFile>
+              <flattenMode>ossrh</flattenMode>
+              <pomElements>
+                <dependencies>remove</dependencies>
+                <profiles>remove</profiles>
+              </pomElements>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-shade-plugin</artifactId>
+        <version>3.6.2</version>
+        <configuration>
+          <createDependencyReducedPom>false</createDependencyReducedPom>
+          <relocations>
+            <!-- The first that matches counts. What we call of Log4j goes to System.Logger. -->
+            <relocation>
+              <pattern>org.apache.logging.log4j.LogManager</pattern>
+              <shadedPattern>io.hydrion.logging.BridgeLoggers</shadedPattern>
+            </relocation>
+            <relocation>
+              <pattern>org.apache.logging.log4j.Logger</pattern>
+              <shadedPattern>io.hydrion.logging.BridgeLogger</shadedPattern>
+            </relocation>
+            <relocation>
+              <pattern>org.apache.logging.log4j.Level</pattern>
+              <shadedPattern>io.hydrion.logging.BridgeLevel</shadedPattern>
+            </relocation>
+            <relocation><pattern>com.dynatrace.</pattern><shadedPattern>io.hydrion.shaded.com.dynatrace.</shadedPattern></relocation>
+            <relocation><pattern>com.fasterxml.</pattern><shadedPattern>io.hydrion.shaded.com.fasterxml.</shadedPattern></relocation>
+            <relocation>
+              <pattern>com.github.benmanes.</pattern>
+              <shadedPattern>io.hydrion.shaded.com.github.benmanes.</shadedPattern>
+            </relocation>
+            <relocation><pattern>com.google.</pattern><shadedPattern>io.hydrion.shaded.com.google.</shadedPattern></relocation>
+            <relocation><pattern>com.jayway.</pattern><shadedPattern>io.hydrion.shaded.com.jayway.</shadedPattern></relocation>
+            <relocation><pattern>com.yahoo.</pattern><shadedPattern>io.hydrion.shaded.com.yahoo.</shadedPattern></relocation>
+            <relocation><pattern>io.micrometer.</pattern><shadedPattern>io.hydrion.shaded.io.micrometer.</shadedPattern></relocation>
+            <relocation><pattern>io.netty.</pattern><shadedPattern>io.hydrion.shaded.io.netty.</shadedPattern></relocation>
+            <relocation><pattern>io.scalecube.</pattern><shadedPattern>io.hydrion.shaded.io.scalecube.</shadedPattern></relocation>
+            <relocation><pattern>io.vertx.</pattern><shadedPattern>io.hydrion.shaded.io.vertx.</shadedPattern></relocation>
+            <relocation><pattern>it.unimi.</pattern><shadedPattern>io.hydrion.shaded.it.unimi.</shadedPattern></relocation>
+            <relocation><pattern>net.minidev.</pattern><shadedPattern>io.hydrion.shaded.net.minidev.</shadedPattern></relocation>
+            <relocation><pattern>org.apache.</pattern><shadedPattern>io.hydrion.shaded.org.apache.</shadedPattern></relocation>
+            <relocation><pattern>org.codehaus.</pattern><shadedPattern>io.hydrion.shaded.org.codehaus.</shadedPattern></relocation>
+            <relocation><pattern>org.joou.</pattern><shadedPattern>io.hydrion.shaded.org.joou.</shadedPattern></relocation>
+            <relocation><pattern>org.json.</pattern><shadedPattern>io.hydrion.shaded.org.json.</shadedPattern></relocation>
+            <relocation>
+              <pattern>org.locationtech.</pattern>
+              <shadedPattern>io.hydrion.shaded.org.locationtech.</shadedPattern>
+            </relocation>
+            <relocation><pattern>org.objectweb.</pattern><shadedPattern>io.hydrion.shaded.org.objectweb.</shadedPattern></relocation>
+            <relocation><pattern>org.pentaho.</pattern><shadedPattern>io.hydrion.shaded.org.pentaho.</shadedPattern></relocation>
+            <relocation>
+              <pattern>org.reactivestreams.</pattern>
+              <shadedPattern>io.hydrion.shaded.org.reactivestreams.</shadedPattern>
+            </relocation>
+            <relocation><pattern>org.slf4j.</pattern><shadedPattern>io.hydrion.shaded.org.slf4j.</shadedPattern></relocation>
+            <relocation><pattern>org.yaml.</pattern><shadedPattern>io.hydrion.shaded.org.yaml.</shadedPattern></relocation>
+            <relocation><pattern>reactor.</pattern><shadedPattern>io.hydrion.shaded.reactor.</shadedPattern></relocation>
+            <!-- System properties and resources that the application's own copies have too -->
+            <relocation><pattern>slf4j.</pattern><shadedPattern>io.hydrion.shaded.slf4j.</shadedPattern></relocation>
+            <relocation><pattern>vertx.</pattern><shadedPattern>io.hydrion.shaded.vertx.</shadedPattern></relocation>
+            <relocation><pattern>META-INF/vertx/</pattern><shadedPattern>io/hydrion/shaded/vertx/</shadedPattern></relocation>
+            <relocation><pattern>ratis-version</pattern><shadedPattern>hydrion-ratis-version</shadedPattern></relocation>
+            <!-- Netty looks for its native libraries under the prefix of its package. -->
+            <relocation>
+              <pattern>META-INF/native/libnetty</pattern>
+              <shadedPattern>META-INF/native/libio_hydrion_shaded_netty</shadedPattern>
+            </relocation>
+          </relocations>
+          <filters>
+            <filter>
+              <artifact>*:*</artifact>
+              <excludes>
+                <exclude>io/hydrion/cli/**</exclude>
+                <exclude>io/hydrion/backup/**</exclude>
+                <exclude>**/module-info.class</exclude>
+                <exclude>**/*.proto</exclude>
+                <exclude>META-INF/DUMMY.*</exclude>
+                <exclude>META-INF/INDEX.LIST</exclude>
+                <exclude>META-INF/io.netty.versions.properties</exclude>
+                <exclude>META-INF/maven/**</exclude>
+                <exclude>META-INF/native/*ratis*</exclude>
+                <exclude>META-INF/native-image/**</exclude>
+                <exclude>META-INF/proguard/**</exclude>
+                <exclude>META-INF/services/java.sql.Driver</exclude>
+                <!-- The plug-in does not move these; their versions for older Javas do the same. -->
+                <exclude>META-INF/versions/*/com/**</exclude>
+                <exclude>META-INF/versions/*/org/**</exclude>
+                <exclude>META-INF/versions/*/reactor/**</exclude>
+                <exclude>android/**</exclude>
+                <exclude>codegen/**</exclude>
+                <exclude>org/jspecify/**</exclude>
+              </excludes>
+            </filter>
+          </filters>
+          <transformers>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
+              <manifestEntries>
+                <!-- An empty one is removed. -->
+                <Automatic-Module-Name/>
+                <Class-Path/>
+                <Main-Class/>
+                <Multi-Release>true</Multi-Release>
+              </manifestEntries>
+            </transformer>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
+              <resource>META-INF/LICENSE</resource>
+            </transformer>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
+              <resource>META-INF/LICENSE.txt</resource>
+            </transformer>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
+              <resource>META-INF/NOTICE</resource>
+            </transformer>
+            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
+              <resource>META-INF/NOTICE.txt</resource>
+            </transformer>
+          </transformers>
+        </configuration>
+        <executions>
+          <execution>
+            <id>library-core</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>io.netty:netty-buffer</include>
+                  <include>io.netty:netty-codec-base</include>
+                  <include>io.netty:netty-common</include>
+                  <include>io.netty:netty-handler</include>
+                  <include>io.netty:netty-resolver</include>
+                  <include>io.netty:netty-transport*</include>
+                  <include>com.dynatrace.hash4j:*</include>
+                  <include>com.github.ben-manes.caffeine:*</include>
+                  <include>com.google.flatbuffers:*</include>
+                  <include>it.unimi.dsi:*</include>
+                  <include>org.apache.arrow:*</include>
+                </includes>
+              </artifactSet>
+              <!-- Only the classes that we use, but all of those that reflection or a part needs. -->
+              <minimizeJar>true</minimizeJar>
+              <filters combine.children="append">
+                <filter>
+                  <artifact>io.netty:*</artifact>
+                  <includes>
+                    <include>**</include>
+                  </includes>
+                </filter>
+                <filter>
+                  <artifact>com.github.ben-manes.caffeine:*</artifact>
+                  <includes>
+                    <include>**</include>
+                  </includes>
+                </filter>
+              </filters>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-http</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-http.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>io.vertx:*</include>
+                  <include>com.fasterxml.*:*</include>
+                  <include>org.yaml:*</include>
+                  <include>io.netty:netty-codec-compression</include>
+                  <include>io.netty:netty-codec-dns</include>
+                  <include>io.netty:netty-codec-http*</include>
+                  <include>io.netty:netty-codec-socks</include>
+                  <include>io.netty:netty-handler-proxy</include>
+                  <include>io.netty:netty-resolver-dns</include>
+                  <include>com.google.code.gson:*</include>
+                  <include>com.google.guava:*</include>
+                  <include>com.google.protobuf:*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-sql</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-sql.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>org.apache.calcite*:*</include>
+                  <include>com.fasterxml.*:*</include>
+                  <include>org.yaml:*</include>
+                  <include>com.google.guava:*</include>
+                  <include>com.google.protobuf:protobuf-java</include>
+                  <include>com.google.uzaygezen:*</include>
+                  <include>com.googlecode.json-simple:*</include>
+                  <include>com.jayway.jsonpath:*</include>
+                  <include>com.yahoo.datasketches:*</include>
+                  <include>commons-*:*</include>
+                  <include>net.hydromatic:*</include>
+                  <include>net.minidev:*</include>
+                  <include>org.apache.commons:*</include>
+                  <include>org.codehaus.janino:*</include>
+                  <include>org.jooq:*</include>
+                  <include>org.locationtech.*:*</include>
+                  <include>org.ow2.asm:*</include>
+                  <include>org.slf4j:*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+              <extraArtifacts>org.slf4j:slf4j-jdk14:${slf4j.version}</extraArtifacts>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-cluster</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-cluster.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>io.scalecube:*</include>
+                  <include>com.fasterxml.*:*</include>
+                  <include>org.yaml:*</include>
+                  <include>io.projectreactor:*</include>
+                  <include>org.apache.ratis:*</include>
+                  <include>org.reactivestreams:*</include>
+                  <include>org.slf4j:*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+              <extraArtifacts>org.slf4j:slf4j-jdk14:${slf4j.version}</extraArtifacts>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-tls</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-tls.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>io.netty:netty-tcnative*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-yaml</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-yaml.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <include>com.fasterxml.*:*</include>
+                  <include>org.yaml:*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-gpu</id>
+            <phase>install</phase>
+            <goals>
+              <goal>shade</goal>
+            </goals>
+            <configuration>
+              <outputFile>${library}/hydrion-gpu.jar</outputFile>
+              <artifactSet>
+                <includes>
+                  <!-- Not relocated: its native code knows the names of its classes. -->
+                  <include>org.bytedeco:*</include>
+                </includes>
+                <excludes>
+                  <exclude>io.hydrion:*</exclude>
+                </excludes>
+              </artifactSet>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.2.0</version>
+        <executions>
+          <execution>
+            <id>default-install</id>
+            <phase>none</phase>
+          </execution>
+          <execution>
+            <id>library</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <pomFile>${library}/pom.xml</pomFile>
+              <file>${library}/hydrion.jar</file>
+              <files>${library}/hydrion-http.jar,${library}/hydrion-sql.jar,${library}/hydrion-cluster.jar,${library}/hydrion-tls.jar,${library}/hydrion-yaml.jar,${library}/hydrion-gpu.jar</files>
+              <classifiers>http,sql,cluster,tls,yaml,gpu</classifiers>
+              <types>jar,jar,jar,jar,jar,jar</types>
+              <sources>${library.sources}</sources>
+              <javadoc>${library.javadoc}</javadoc>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-deploy-plugin</artifactId>
         <version>3.2.0</version>
+        <configuration>
+          <!-- It would publish the server's jar as the library. -->
+          <skip>true</skip>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -1036,6 +1445,10 @@
     <!-- mvn -Prelease install: the jars with the sources and the Javadoc as well. -->
     <profile>
       <id>release</id>
+      <properties>
+        <library.sources>${project.build.directory}/hydrion-sources.jar</library.sources>
+        <library.javadoc>${project.build.directory}/hydrion-javadoc.jar</library.javadoc>
+      </properties>
       <build>
         <plugins>
           <plugin>

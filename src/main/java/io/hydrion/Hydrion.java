@@ -27,12 +27,12 @@ public final class Hydrion implements AutoCloseable {
   final Server server;
   private final Store store;
   private @Nullable HydrionClient client;
-  private @Nullable HydrionClient storeClient;
+  private @Nullable HydrionClient ownClient;
 
   Hydrion(Server server) {
     this.server = server;
     boolean isNode = server.settings().get(Directives.CLUSTER_ENABLED);
-    store = new Store(server.engine().directAccess(), isNode ? this::storeClient : null);
+    store = new Store(server.engine().directAccess(), isNode ? this::ownClient : null);
   }
 
   /** Starts a server with default settings on a free port of the loopback interface. */
@@ -65,6 +65,11 @@ public final class Hydrion implements AutoCloseable {
     return server.port();
   }
 
+  /** The port for RESP clients with TLS; 0 when there is none. */
+  public int tlsPort() {
+    return server.settings().get(Directives.TLS_PORT);
+  }
+
   /** The port for HTTP; 0 when there is none. */
   public int httpPort() {
     return server.httpPort();
@@ -81,11 +86,11 @@ public final class Hydrion implements AutoCloseable {
   }
 
   /** Not the shared one, which may be in a transaction or blocked. */
-  private synchronized HydrionClient storeClient() {
-    if (storeClient == null) {
-      storeClient = newClient();
+  synchronized HydrionClient ownClient() {
+    if (ownClient == null) {
+      ownClient = newClient();
     }
-    return storeClient;
+    return ownClient;
   }
 
   /** A client shared by all callers; {@link #newClient} creates a separate one. */
@@ -121,8 +126,8 @@ public final class Hydrion implements AutoCloseable {
     if (client != null) {
       client.close();
     }
-    if (storeClient != null) {
-      storeClient.close();
+    if (ownClient != null) {
+      ownClient.close();
     }
     server.close();
   }

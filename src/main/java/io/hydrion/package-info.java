@@ -1,6 +1,6 @@
 /**
  * Hydrion, a Redis-compatible server. {@link io.hydrion.Hydrion} starts one inside a process, and
- * {@link io.hydrion.LocalCluster} several as a cluster. Everything here is thread-safe.
+ * {@link io.hydrion.LocalDeployment} several for a test. Everything here is thread-safe.
  */
 @NullMarked
 package io.hydrion;

@@ -47,7 +47,7 @@ class ArchitectureTest {
   private static final List<String> LAYERS =
       words(
           """
-          time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
+          logging time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream

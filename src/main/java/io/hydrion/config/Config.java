@@ -1,6 +1,7 @@
 package io.hydrion.config;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.text.ConfigText;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -136,6 +137,24 @@ public final class Config {
       }
       Origin origin = new Origin("builder", null, 0, String.join(" ", words));
       statements.add(new SourceLine(List.copyOf(words), origin));
+      return this;
+    }
+
+    /**
+     * A line of a configuration file, with its quotes and escapes; like {@link #set}.
+     *
+     * @throws ConfigException when its quotes are unbalanced
+     */
+    public Builder line(String line) {
+      ConfigParser.parseLine(
+          ConfigParser.trim(ConfigText.toByteString(line)),
+          "builder",
+          null,
+          0,
+          parsed -> {
+            List<String> words = parsed.words();
+            set(words.getFirst(), words.subList(1, words.size()).toArray(String[]::new));
+          });
       return this;
     }
 

@@ -12,6 +12,7 @@ import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.SHARDS_MAX;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Glob;
@@ -72,8 +73,12 @@ final class ConfigLoader {
           includedAt,
           includedAt == null ? null : "include");
     }
-    if (StructuredParser.handles(path)) {
-      StructuredParser.parse(content, path, this::apply);
+    if (ConfigParser.isStructured(path)) {
+      try {
+        StructuredParser.parse(content, path, this::apply);
+      } catch (NoClassDefFoundError e) {
+        throw new ConfigException(OptionalDependency.YAML.neededBy(path));
+      }
     } else {
       ConfigParser.parse(content, FILE, path, this::apply);
     }
@@ -309,7 +314,12 @@ final class ConfigLoader {
       return;
     }
     Path path = baseDirectory.toAbsolutePath().resolve(name).normalize();
-    ClusterFile file = ClusterFile.load(path);
+    ClusterFile file;
+    try {
+      file = ClusterFile.load(path);
+    } catch (NoClassDefFoundError e) {
+      throw CLUSTER_FILE.error(OptionalDependency.CLUSTER.neededBy("cluster-file"));
+    }
     String forced = (String) values[CLUSTER_FILE_NODE.index()];
     String host = forced.isEmpty() ? hostName() : forced;
     ClusterFile.Member self = file.member(host);

@@ -5,7 +5,9 @@ import io.hydrion.util.text.QuotedWords;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +19,11 @@ final class ConfigParser {
   static final String UNBALANCED = "Unbalanced quotes in configuration line";
 
   private ConfigParser() {}
+
+  /** Whether a file is for {@link StructuredParser} instead, judged by its extension. */
+  static boolean isStructured(String file) {
+    return Stream.of(".json", ".yaml", ".yml").anyMatch(file.toLowerCase(Locale.ROOT)::endsWith);
+  }
 
   /** Passes on each statement of {@code content}. */
   static void parse(

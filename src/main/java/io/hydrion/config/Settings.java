@@ -391,7 +391,7 @@ public final class Settings implements SettingsView {
     if (config.file() == null) {
       return "ERR The server is running without a config file";
     }
-    if (StructuredParser.handles(config.file().toString())) {
+    if (ConfigParser.isStructured(config.file().toString())) {
       return "ERR Rewriting config file: only files in the syntax of redis.conf can be rewritten";
     }
     lock.lock();

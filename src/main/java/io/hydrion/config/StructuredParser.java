@@ -42,18 +42,8 @@ final class StructuredParser {
     this.consumer = consumer;
   }
 
-  /** Whether a file has this syntax, judged by its extension. */
-  static boolean handles(String file) {
-    return isJson(file) || isYaml(file);
-  }
-
   private static boolean isJson(String file) {
     return file.toLowerCase(Locale.ROOT).endsWith(".json");
-  }
-
-  private static boolean isYaml(String file) {
-    String name = file.toLowerCase(Locale.ROOT);
-    return name.endsWith(".yaml") || name.endsWith(".yml");
   }
 
   /** Passes on each statement of {@code content}. */

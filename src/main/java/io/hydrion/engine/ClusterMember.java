@@ -29,19 +29,18 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
 import io.hydrion.session.AdmissionControl;
 import io.hydrion.store.Keyspace;
+import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.IntSummaryStatistics;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,10 +92,7 @@ final class ClusterMember implements AutoCloseable {
       engine.joinCluster(quorum.id(), quorum, transport);
       return new ClusterMember(quorum, temporary);
     } catch (NoClassDefFoundError e) {
-      throw CLUSTER_ENABLED.error(
-          "cluster-enabled needs the libraries scalecube-cluster, ratis-server and"
-              + " ratis-metrics-default: "
-              + e.getMessage());
+      throw CLUSTER_ENABLED.error(OptionalDependency.CLUSTER.neededBy("cluster-enabled"));
     }
   }
 
@@ -197,14 +193,7 @@ final class ClusterMember implements AutoCloseable {
   public void close() {
     quorum.close();
     if (temporary != null) {
-      try (Stream<Path> files = Files.walk(temporary)) {
-        List<Path> inner = files.sorted(Comparator.reverseOrder()).toList();
-        for (Path file : inner) {
-          Files.deleteIfExists(file);
-        }
-      } catch (IOException e) {
-        temporary.toFile().deleteOnExit(); // somebody else has it open
-      }
+      FileDisk.deleteTemporary(temporary);
     }
   }
 }

@@ -19,6 +19,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.time.Clock;
+import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
@@ -36,7 +37,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
-import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -103,10 +103,7 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
-    // Log4j shows only errors unless the application has configured it.
-    config
-        .warnings()
-        .forEach(line -> LOG.log(LOG.isWarnEnabled() ? Level.WARN : Level.ERROR, line));
+    config.warnings().forEach(LOG::warn);
     Server server = listen(new Settings(config), clock, random, disk, false, quorum);
     boolean started = false;
     try {
@@ -310,6 +307,8 @@ public final class Server implements AutoCloseable {
               throw e;
             }
             LOG.warn("{}; going on without HTTP", e.getMessage());
+          } catch (NoClassDefFoundError e) {
+            throw HTTP_PORT.error(OptionalDependency.HTTP.neededBy("http-port"));
           }
           isGatewayDone = true;
         }
@@ -378,6 +377,11 @@ public final class Server implements AutoCloseable {
       engine.shutdown.stop();
     }
     return can;
+  }
+
+  /** Closes the connections of all RESP clients. */
+  public void cutConnections() {
+    server.cutConnections();
   }
 
   /** Ends the process without waiting for anything. */

@@ -4,45 +4,85 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.LocalDeployment;
 import io.hydrion.Store;
-import io.hydrion.config.Config;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.platform.commons.support.AnnotationSupport;
 
-/** Starts one server per test class, clears it before each test, and closes it after the last. */
+/**
+ * Does what {@link HydrionTest} describes: starts the servers of a test class, resets them before
+ * each test, and closes them after the last.
+ */
 public final class HydrionExtension
-    implements AfterAllCallback, BeforeEachCallback, ParameterResolver {
+    implements AfterAllCallback, AfterEachCallback, BeforeEachCallback, ParameterResolver {
   private static final ExtensionContext.Namespace NAMESPACE =
       ExtensionContext.Namespace.create(HydrionExtension.class);
+  private static final String SPRING =
+      "org.springframework.test.context.junit.jupiter.SpringExtension";
+  private static final Set<Class<?>> PARAMETERS =
+      Set.of(LocalDeployment.class, Hydrion.class, HydrionClient.class, Store.class);
+
+  /** Held during a test, so that no other one resets its servers. */
+  private static final Map<LocalDeployment, Lock> TURNS =
+      Collections.synchronizedMap(new WeakHashMap<>());
+
+  /** JUnit calls this. */
+  public HydrionExtension() {}
 
   @Override
+  @SuppressWarnings("LockNotBeforeTry") // afterEach unlocks it, whatever fails
   public void beforeEach(ExtensionContext context) {
-    server(context).client().call("FLUSHALL");
+    LocalDeployment deployment = deployment(context);
+    Lock turn = TURNS.computeIfAbsent(deployment, any -> new ReentrantLock());
+    turn.lock();
+    context.getStore(NAMESPACE).put(Lock.class, turn);
+    deployment.reset();
+  }
+
+  @Override
+  public void afterEach(ExtensionContext context) {
+    if (context.getStore(NAMESPACE).remove(Lock.class) instanceof Lock turn) {
+      turn.unlock();
+    }
   }
 
   // Before JUnit 5.13, a store does not close its contents.
   @Override
   public void afterAll(ExtensionContext context) {
-    Hydrion server = context.getStore(NAMESPACE).remove(Hydrion.class, Hydrion.class);
-    if (server != null) { // a nested class uses the server of its enclosing class
-      server.close();
+    if (context.getStore(NAMESPACE).remove(spec(context)) instanceof LocalDeployment own) {
+      own.close();
     }
   }
 
   @Override
   public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
-    Class<?> type = parameter.getParameter().getType();
-    return type == Hydrion.class || type == HydrionClient.class || type == Store.class;
+    return PARAMETERS.contains(parameter.getParameter().getType())
+        && !(usesSpring(context) && SpringSupport.autowires(parameter, context));
   }
 
   @Override
   public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
     Class<?> type = parameter.getParameter().getType();
-    Hydrion server = server(context);
+    LocalDeployment deployment = deployment(context);
+    if (type == LocalDeployment.class) {
+      return deployment;
+    }
+    Hydrion server = deployment.primary();
     if (type == HydrionClient.class) {
       return server.client();
     }
@@ -50,29 +90,44 @@ public final class HydrionExtension
   }
 
   @SuppressWarnings("deprecation") // its replacement computeIfAbsent requires JUnit 6
-  private static Hydrion server(ExtensionContext context) {
-    Class<?> testClass = context.getRequiredTestClass();
-    ExtensionContext root = context.getRoot();
-    ExtensionContext owner = context;
-    while (owner.getParent().isPresent()
-        && owner.getParent().get() != root
-        && owner.getParent().get().getTestClass().isPresent()) {
-      owner = owner.getParent().get();
+  private static LocalDeployment deployment(ExtensionContext context) {
+    if (usesSpring(context) && SpringSupport.deployment(context) instanceof LocalDeployment bean) {
+      return bean;
     }
-    ExtensionContext.Store store = owner.getStore(NAMESPACE);
+    DeploymentSpec spec = spec(context);
+    ExtensionContext owner =
+        lineage(context).stream().filter(each -> spec(each).equals(spec)).findFirst().orElseThrow();
     return requireNonNull(
-        store.getOrComputeIfAbsent(Hydrion.class, key -> start(testClass), Hydrion.class));
+        owner
+            .getStore(NAMESPACE)
+            .getOrComputeIfAbsent(spec, DeploymentSpec::start, LocalDeployment.class));
   }
 
-  private static Hydrion start(Class<?> testClass) {
-    Config.Builder config = Config.builder().port(0).bind("127.0.0.1");
-    HydrionTest annotation = testClass.getAnnotation(HydrionTest.class);
-    if (annotation != null) {
-      for (String line : annotation.value()) {
-        String[] words = line.trim().split("\\s+");
-        config.set(words[0], Arrays.copyOfRange(words, 1, words.length));
-      }
+  private static DeploymentSpec spec(ExtensionContext context) {
+    return DeploymentSpec.of(DeploymentSpec.annotations(classes(context)));
+  }
+
+  /** By name, so that no class of Spring is needed to tell. */
+  private static boolean usesSpring(ExtensionContext context) {
+    return classes(context).stream()
+        .flatMap(
+            type -> AnnotationSupport.findRepeatableAnnotations(type, ExtendWith.class).stream())
+        .flatMap(annotation -> Arrays.stream(annotation.value()))
+        .anyMatch(extension -> extension.getName().equals(SPRING));
+  }
+
+  private static List<Class<?>> classes(ExtensionContext context) {
+    return lineage(context).stream().<Class<?>>map(ExtensionContext::getRequiredTestClass).toList();
+  }
+
+  /** From the context of the outermost class down to this one. */
+  private static List<ExtensionContext> lineage(ExtensionContext context) {
+    List<ExtensionContext> lineage = new ArrayList<>();
+    for (ExtensionContext each = context;
+        each != null && each.getTestClass().isPresent();
+        each = each.getParent().orElse(null)) {
+      lineage.addFirst(each);
     }
-    return Hydrion.start(config.build());
+    return lineage;
   }
 }

@@ -10,7 +10,8 @@ public final class Version {
   /** The version of Redis that the server behaves like, and says it is where Redis says so. */
   public static final String REDIS = "8.0.6";
 
-  private static final String TEXT = read();
+  private static final Properties BUILD = read();
+  private static final String TEXT = property("version").replace("-SNAPSHOT", "");
 
   private Version() {}
 
@@ -19,7 +20,12 @@ public final class Version {
     return TEXT;
   }
 
-  private static String read() {
+  /** An entry of {@code version.properties}, which the build fills in. */
+  static String property(String name) {
+    return BUILD.getProperty(name, "0.0.0");
+  }
+
+  private static Properties read() {
     Properties properties = new Properties();
     try (InputStream in = Version.class.getResourceAsStream("version.properties")) {
       if (in != null) {
@@ -28,6 +34,6 @@ public final class Version {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return properties.getProperty("version", "0.0.0").replace("-SNAPSHOT", "");
+    return properties;
   }
 }

@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.LocalDeployment;
 import io.hydrion.Store;
 import io.hydrion.util.Bytes;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
@@ -55,6 +58,36 @@ class HydrionExtensionTest {
         .asInstanceOf(org.assertj.core.api.InstanceOfAssertFactories.LIST)
         .containsExactly(Bytes.of("databases"), Bytes.of("3"));
     assertThat(client.call("CONFIG", "GET", "maxmemory-policy")).isInstanceOf(List.class);
+  }
+
+  private static String setting(HydrionClient client, String name) {
+    return Bytes.string((byte[]) ((List<?>) client.call("CONFIG", "GET", name)).get(1));
+  }
+
+  @HydrionTest({"requirepass \"two words\"", "timeout 5"})
+  abstract static class Base {}
+
+  @Retention(RetentionPolicy.RUNTIME)
+  @HydrionTest(replicas = 1)
+  @interface WithReplica {}
+
+  @Nested
+  @WithReplica
+  @HydrionTest("timeout 7")
+  class Derived extends Base {
+    @Test
+    void annotations_addUp_andTheNearestWins(LocalDeployment own, HydrionClient client) {
+      assertThat(own.servers()).hasSize(2).doesNotContain(server);
+      assertThat(setting(client, "databases")).isEqualTo("3");
+      assertThat(setting(client, "requirepass")).isEqualTo("two words");
+      assertThat(setting(client, "timeout")).isEqualTo("7");
+    }
+
+    @RepeatedTest(2)
+    void whatATestHasBroken_isWholeForTheNext(LocalDeployment own) {
+      assertThat(own.replicas(own.primary())).hasSize(1);
+      own.killPrimary();
+    }
   }
 
   @Nested

@@ -9,6 +9,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -114,7 +115,12 @@ public abstract sealed class EventClient implements AutoCloseable
       throw new IllegalArgumentException(
           "no scheme and host in " + server.getRawSchemeSpecificPart());
     }
-    HttpClientOptions tls = new HttpClientOptions();
+    HttpClientOptions tls;
+    try {
+      tls = new HttpClientOptions();
+    } catch (NoClassDefFoundError e) {
+      throw new IllegalStateException(OptionalDependency.HTTP.neededBy("EventClient"), e);
+    }
     if (keys != null) {
       tls.setKeyCertOptions(KeyCertOptions.wrap(keys));
     }

@@ -201,6 +201,17 @@ public final class RespServer implements AutoCloseable {
     listeners.clear();
   }
 
+  /** Closes the connections of clients, but not those of other servers, and waits for that. */
+  public void cutConnections() {
+    for (Session session : backend.context().sessions().all()) {
+      if (session.output() instanceof Connection connection
+          && session.peer() == Session.Peer.CLIENT) {
+        connection.close(false);
+      }
+    }
+    loops.forEach(loop -> loop.submit(() -> {}).awaitUninterruptibly());
+  }
+
   /** The TCP port; 0 when there is none. */
   public int port() {
     return port;

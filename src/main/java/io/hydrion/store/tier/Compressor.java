@@ -6,6 +6,7 @@ import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.Zstd;
 import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
@@ -28,14 +29,7 @@ public final class Compressor {
       byte[] unused = compress(codec, new byte[1], 0, 1);
     } catch (LinkageError e) {
       throw new IllegalArgumentException(
-          "this COMPRESSION needs "
-              + switch (codec) {
-                case LZ4 -> "at.yawk.lz4:lz4-java";
-                case ZSTD -> "com.github.luben:zstd-jni";
-                case BROTLI, NONE -> "com.aayushatharva.brotli4j:brotli4j";
-              }
-              + " for this kind of machine on the class path",
-          e);
+          OptionalDependency.valueOf(codec.name()).neededBy("this COMPRESSION"), e);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.store.tier;
 
+import io.hydrion.util.OptionalDependency;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -16,10 +17,7 @@ public final class RocksProvider implements StorageEngine.Provider {
       return RocksEngine.open(directory, memoryBytes);
     } catch (LinkageError | RuntimeException e) {
       throw new IOException(
-          "cannot load RocksDB, which needs org.rocksdb:rocksdbjni:11.8.1 for this kind of machine"
-              + " on the class path: "
-              + e,
-          e);
+          OptionalDependency.ROCKSDB.neededBy("the disk tier") + "; it cannot be loaded: " + e, e);
     }
   }
 }

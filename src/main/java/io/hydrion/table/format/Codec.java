@@ -16,6 +16,7 @@ import io.hydrion.table.encoding.Longs;
 import io.hydrion.table.encoding.Packer;
 import io.hydrion.table.encoding.SegmentCodec;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -218,7 +219,7 @@ public enum Codec {
 
   /** An embedded server has only the libraries that its application has added. */
   private TableException missing() {
-    return TableException.invalid("the library for %s is not on the class path", this);
+    return TableException.invalid("%s", OptionalDependency.valueOf(name()).neededBy(name()));
   }
 
   private static long[] longs(byte[] from) {

@@ -1,6 +1,7 @@
 package io.hydrion.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.util.OptionalDependency;
 import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
@@ -30,7 +31,7 @@ final class Driver {
     }
     String message = String.valueOf(cause.getMessage());
     if (cause instanceof ClassNotFoundException && message.startsWith("org.bytedeco")) {
-      return "org.bytedeco:cuda is not on the class path";
+      return OptionalDependency.GPU.neededBy("the GPU");
     }
     if (message.contains("libcuda.so.1: cannot open")) {
       return "NVIDIA's driver (libcuda.so.1) is not installed";

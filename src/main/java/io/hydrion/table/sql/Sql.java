@@ -6,6 +6,7 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.util.OptionalDependency;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -82,8 +83,7 @@ public final class Sql {
     try {
       planned = Planner.plan(key.text, tables, check);
     } catch (NoClassDefFoundError e) {
-      throw TableException.invalid(
-          "SQL needs calcite-core and calcite-babel of org.apache.calcite on the class path");
+      throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
     }
     STATEMENTS.put(key, planned);
     return planned;

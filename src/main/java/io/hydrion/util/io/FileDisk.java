@@ -15,6 +15,7 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -22,6 +23,17 @@ import java.util.stream.Stream;
 public class FileDisk implements Disk {
   /** The size of a thread's off-heap buffer, through which writes pass. */
   private static final int PIECE = 256 * 1024;
+
+  /** Deletes a temporary directory with all that is in it, as far as that is possible. */
+  public static void deleteTemporary(Path directory) {
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+        Files.deleteIfExists(file);
+      }
+    } catch (IOException e) {
+      directory.toFile().deleteOnExit(); // somebody else has it open
+    }
+  }
 
   @Override
   public Output create(Path file) throws IOException {

@@ -383,9 +383,8 @@ class SqlTest {
         entry -> !entry.contains("calcite"),
         planner ->
             assertThatThrownBy(() -> planner.plan("SELECT 1"))
-                .hasRootCauseMessage(
-                    "SQL needs calcite-core and calcite-babel of org.apache.calcite on the class"
-                        + " path"));
+                .rootCause()
+                .hasMessageContaining("<classifier>sql</classifier>"));
   }
 
   /** A class whose initialisation fails can't be used any more: these are the first to load any. */

@@ -1,0 +1,64 @@
+package io.hydrion.junit;
+
+import io.hydrion.LocalDeployment;
+import java.lang.annotation.Annotation;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** What all the annotations of a test class ask for. Equal ones can share their servers. */
+record DeploymentSpec(List<String> directives, int shards, int replicas, boolean hasTls) {
+  /**
+   * @param classes a test class after those that enclose it
+   * @return the farthest first
+   */
+  static List<HydrionTest> annotations(List<Class<?>> classes) {
+    List<HydrionTest> found = new ArrayList<>();
+    Set<Class<?>> seen = new HashSet<>();
+    classes.forEach(type -> collect(type, seen, found));
+    return found;
+  }
+
+  private static void collect(@Nullable Class<?> type, Set<Class<?>> seen, List<HydrionTest> to) {
+    if (type == null || !seen.add(type)) {
+      return;
+    }
+    collect(type.getSuperclass(), seen, to);
+    for (Class<?> implemented : type.getInterfaces()) {
+      collect(implemented, seen, to);
+    }
+    for (Annotation annotation : type.getDeclaredAnnotations()) {
+      collect(annotation.annotationType(), seen, to);
+    }
+    if (type.getDeclaredAnnotation(HydrionTest.class) instanceof HydrionTest own) {
+      to.add(own);
+    }
+  }
+
+  /** Later annotations override earlier ones. */
+  static DeploymentSpec of(List<HydrionTest> annotations) {
+    List<String> directives = new ArrayList<>();
+    int shards = 0;
+    int replicas = 0;
+    boolean hasTls = false;
+    for (HydrionTest annotation : annotations) {
+      directives.removeAll(List.of(annotation.value())); // a user cannot be declared twice
+      directives.addAll(List.of(annotation.value()));
+      shards = annotation.shards() != 0 ? annotation.shards() : shards;
+      replicas = annotation.replicas() != 0 ? annotation.replicas() : replicas;
+      hasTls |= annotation.tls();
+    }
+    return new DeploymentSpec(List.copyOf(directives), shards, replicas, hasTls);
+  }
+
+  LocalDeployment start() {
+    return LocalDeployment.builder()
+        .directives(directives.toArray(String[]::new))
+        .shards(shards)
+        .replicas(replicas)
+        .tls(hasTls)
+        .start();
+  }
+}

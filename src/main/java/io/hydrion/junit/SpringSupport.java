@@ -1,0 +1,132 @@
+package io.hydrion.junit;
+
+import io.hydrion.Hydrion;
+import io.hydrion.LocalDeployment;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.ParameterContext;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
+import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.test.context.ContextConfigurationAttributes;
+import org.springframework.test.context.ContextCustomizer;
+import org.springframework.test.context.ContextCustomizerFactory;
+import org.springframework.test.context.MergedContextConfiguration;
+import org.springframework.test.context.TestContextAnnotationUtils;
+import org.springframework.test.context.junit.jupiter.SpringExtension;
+
+/**
+ * Makes the servers of a {@link HydrionTest} a part of Spring's context. Spring finds this class in
+ * {@code META-INF/spring.factories}; without Spring, nothing loads it.
+ */
+final class SpringSupport implements ContextCustomizerFactory {
+  private static final String BEAN = "hydrionTestDeployment";
+  private static final String REDIS = "spring.data.redis.";
+
+  /** The servers of the test's application context; null when it has none. */
+  static @Nullable LocalDeployment deployment(ExtensionContext context) {
+    return deploymentIn(SpringExtension.getApplicationContext(context));
+  }
+
+  private static @Nullable LocalDeployment deploymentIn(@Nullable ApplicationContext context) {
+    return context != null && context.containsBean(BEAN)
+        ? context.getBean(BEAN, LocalDeployment.class)
+        : null;
+  }
+
+  /** JUnit refuses a parameter that two extensions support. */
+  static boolean autowires(ParameterContext parameter, ExtensionContext context) {
+    return new SpringExtension().supportsParameter(parameter, context);
+  }
+
+  @Override
+  public @Nullable ContextCustomizer createContextCustomizer(
+      Class<?> testClass, List<ContextConfigurationAttributes> attributes) {
+    List<Class<?>> classes = new ArrayList<>(List.of(testClass));
+    while (TestContextAnnotationUtils.searchEnclosingClass(classes.getFirst())) {
+      classes.addFirst(classes.getFirst().getEnclosingClass());
+    }
+    List<HydrionTest> annotations = DeploymentSpec.annotations(classes);
+    return annotations.isEmpty() ? null : new Customizer(DeploymentSpec.of(annotations));
+  }
+
+  /** Its equality is a part of the key under which Spring caches the context. */
+  private record Customizer(DeploymentSpec spec) implements ContextCustomizer {
+    @Override
+    public void customizeContext(
+        ConfigurableApplicationContext context, MergedContextConfiguration configuration) {
+      LocalDeployment inherited = deploymentIn(context.getParent());
+      LocalDeployment deployment =
+          inherited != null
+              ? inherited
+              : start((DefaultListableBeanFactory) context.getBeanFactory());
+      ConfigurableEnvironment environment = context.getEnvironment();
+      environment
+          .getPropertySources()
+          .addFirst(new MapPropertySource(BEAN, properties(deployment, environment)));
+    }
+
+    private LocalDeployment start(DefaultListableBeanFactory beans) {
+      LocalDeployment deployment = spec.start();
+      beans.registerSingleton(BEAN, deployment);
+      beans.registerDisposableBean(BEAN, deployment::close); // the first, so it outlasts clients
+      RootBeanDefinition primary = new RootBeanDefinition(Hydrion.class, deployment::primary);
+      primary.setScope(BeanDefinition.SCOPE_PROTOTYPE); // it changes with a failover
+      beans.registerBeanDefinition("hydrionTestPrimary", primary);
+      return deployment;
+    }
+  }
+
+  private static Map<String, Object> properties(
+      LocalDeployment deployment, ConfigurableEnvironment environment) {
+    Map<String, Object> properties = new HashMap<>();
+    String scheme = deployment.hasTls() ? "rediss://" : "redis://";
+    URI url = URI.create(scheme + deployment.addresses().getFirst());
+    properties.put(REDIS + "host", url.getHost());
+    properties.put(REDIS + "port", url.getPort());
+    String password = deployment.password();
+    if (password != null) {
+      properties.put(REDIS + "password", password);
+    }
+    properties.put(REDIS + "ssl.enabled", deployment.hasTls());
+    if (deployment.hasTls()) {
+      properties.put(REDIS + "ssl.bundle", "hydrion");
+      properties.put(
+          "spring.ssl.bundle.pem.hydrion.truststore.certificate",
+          deployment.certificateFile().toUri().toString());
+    }
+    // These would win over host and port. A test must not reach the application's real servers.
+    if (environment.containsProperty(REDIS + "url")) {
+      properties.put(REDIS + "url", withPassword(url, password));
+    }
+    for (String kind : List.of("cluster", "sentinel", "masterreplica")) {
+      String nodes = REDIS + kind + ".nodes";
+      if ((deployment.isCluster() && kind.equals("cluster"))
+          || environment.containsProperty(nodes)
+          || environment.containsProperty(nodes + "[0]")) {
+        properties.put(nodes, String.join(",", deployment.addresses()));
+      }
+    }
+    return properties;
+  }
+
+  private static String withPassword(URI url, @Nullable String password) {
+    String login = password == null ? null : ":" + password;
+    try {
+      return new URI(url.getScheme(), login, url.getHost(), url.getPort(), null, null, null)
+          .toString();
+    } catch (URISyntaxException e) {
+      throw new AssertionError("the constructor quotes what it must", e);
+    }
+  }
+}

@@ -1,0 +1,168 @@
+package io.hydrion;
+
+import static java.util.stream.Collectors.toSet;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.config.ConfigException;
+import io.hydrion.util.Bytes;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import javax.net.ssl.SSLParameters;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisClientConfig;
+import redis.clients.jedis.RedisClusterClient;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+
+class LocalDeploymentTest {
+  /** Of three shards, each has one. */
+  private static final List<String> KEYS = List.of("a", "b", "c");
+
+  @SuppressWarnings("deprecation") // the other way to set up TLS wants a trust store in a file
+  private static JedisClientConfig client(LocalDeployment deployment) {
+    var config = DefaultJedisClientConfig.builder().timeoutMillis(60_000);
+    config.password(deployment.password());
+    if (deployment.hasTls()) {
+      SSLParameters parameters = new SSLParameters();
+      parameters.setEndpointIdentificationAlgorithm("HTTPS");
+      config.ssl(true).sslParameters(parameters);
+      config.sslSocketFactory(deployment.sslContext().getSocketFactory());
+    }
+    return config.build();
+  }
+
+  private static Jedis connect(LocalDeployment deployment) {
+    return new Jedis(HostAndPort.from(deployment.addresses().getFirst()), client(deployment));
+  }
+
+  private static RedisClusterClient connectToAll(LocalDeployment cluster) {
+    return RedisClusterClient.builder()
+        .nodes(cluster.addresses().stream().map(HostAndPort::from).collect(toSet()))
+        .clientConfig(client(cluster))
+        .build();
+  }
+
+  private static LocalDeployment.Builder builder(boolean isSecure) {
+    return LocalDeployment.builder().tls(isSecure).directives(isSecure ? "requirepass 'a b'" : "");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void replica_takesOverTheAddress_withAllWrites(boolean isSecure) {
+    try (LocalDeployment deployment = builder(isSecure).replicas(2).start()) {
+      for (int round = 0; round < 2; round++) {
+        for (long count = 1; count <= 3; count++) {
+          try (Jedis jedis = connect(deployment)) {
+            assertThat(jedis.incr("n")).isEqualTo(count);
+            deployment.killPrimary();
+            assertThatThrownBy(jedis::ping).isInstanceOf(JedisConnectionException.class);
+          }
+        }
+        assertThatThrownBy(deployment::primary).isInstanceOf(IllegalStateException.class);
+        deployment.reset();
+        assertThat(deployment.replicas(deployment.primary())).hasSize(2);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void cluster_servesAtOnce_andAfterEachPrimaryIsKilled(boolean isSecure) {
+    try (LocalDeployment cluster = builder(isSecure).shards(3).replicas(1).start()) {
+      assertThat(KEYS.stream().map(cluster::primary)).doesNotHaveDuplicates();
+      for (int round = 0; round < 2; round++) {
+        try (RedisClusterClient client = connectToAll(cluster)) {
+          KEYS.forEach(key -> assertThat(client.incr(key)).isOne());
+        }
+        KEYS.forEach(cluster::killPrimary);
+        try (RedisClusterClient client = connectToAll(cluster)) {
+          KEYS.forEach(key -> assertThat(client.incr(key)).isEqualTo(2));
+        }
+        cluster.reset();
+        assertThat(cluster.servers().stream().map(node -> isSecure ? node.tlsPort() : node.port()))
+            .map(port -> "127.0.0.1:" + port)
+            .containsExactlyInAnyOrderElementsOf(cluster.addresses());
+      }
+    }
+  }
+
+  @Test
+  void shardWithoutServers_isDown_untilTheReset() {
+    try (LocalDeployment cluster = LocalDeployment.builder().shards(2).replicas(1).start()) {
+      cluster.killPrimary("a");
+      cluster.killPrimary("a");
+      HydrionClient client = cluster.primary().client();
+      assertThatThrownBy(() -> client.get("a")).isInstanceOf(CommandException.ClusterDown.class);
+      cluster.reset();
+      client.set("a", "1");
+      cluster.killPrimary("a");
+      assertThat(client.get("a")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void clock_expiresKeysOnAllServers_andIsSetBack() {
+    try (LocalDeployment deployment = LocalDeployment.builder().replicas(1).start()) {
+      HydrionClient primary = deployment.primary().client();
+      HydrionClient replica = deployment.servers().getLast().client();
+      primary.call("SET", "k", "v", "EX", "86400");
+      deployment.advanceClock(Duration.ofHours(23));
+      deployment.awaitReplicas();
+      assertThat(replica.get("k")).isEqualTo("v");
+      deployment.advanceClock(Duration.ofHours(2));
+      assertThat(replica.get("k")).isNull();
+      assertThat(primary.get("k")).isNull();
+
+      deployment.reset();
+      primary.call("SET", "k", "v", "PXAT", "" + (System.currentTimeMillis() + 3_600_000));
+      assertThat(primary.call("WAIT", "1", "60000")).isEqualTo(1L);
+      assertThat(replica.get("k")).isEqualTo("v");
+    }
+  }
+
+  @Test
+  void cutConnections_hitsOnlyClientsOnTheNetwork() {
+    try (LocalDeployment deployment = LocalDeployment.builder().replicas(1).start();
+        Jedis cut = connect(deployment)) {
+      HydrionClient embedded = deployment.primary().client();
+      cut.set("k", "v");
+      byte[] link = (byte[]) embedded.call("CLIENT", "LIST", "TYPE", "replica");
+      deployment.cutConnections();
+      assertThatThrownBy(() -> cut.del("k")).isInstanceOf(JedisConnectionException.class);
+      assertThat(embedded.get("k")).isEqualTo("v");
+      try (Jedis again = connect(deployment)) {
+        String id = Bytes.string(link).split(" ", -1)[0];
+        assertThat(again.clientList()).contains(id + " ");
+      }
+    }
+  }
+
+  @Test
+  void close_leavesNoPortsAndNoFiles() {
+    Path certificate;
+    int port;
+    try (LocalDeployment deployment = builder(true).directives("appendonly yes").start()) {
+      certificate = deployment.certificateFile();
+      port = deployment.primary().tlsPort();
+    }
+    assertThat(certificate.getParent()).doesNotExist();
+    assertThatThrownBy(() -> new Socket(InetAddress.getLoopbackAddress(), port).close())
+        .isInstanceOf(ConnectException.class);
+  }
+
+  @Test
+  void unbalancedQuotes_areRefused() {
+    assertThatThrownBy(() -> LocalDeployment.builder().directives("requirepass \"a").start())
+        .isInstanceOf(ConfigException.class)
+        .hasMessageContaining("Unbalanced quotes");
+  }
+}
