@@ -16,6 +16,7 @@
     <hydrion.version>0.1.0</hydrion.version>
     <jdk.versions>[25,26)</jdk.versions>
     <junit.version>6.1.3</junit.version>
+    <left.out>**/Quarkus*</left.out>
   </properties>
 
   <dependencies>
@@ -64,12 +65,110 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
+        <configuration>
+          <testExcludes>
+            <testExclude>${left.out}</testExclude>
+          </testExcludes>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.0</version>
+        <configuration>
+          <argLine>-XX:TieredStopAtLevel=1</argLine>
+        </configuration>
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- An application of Quarkus, with all optional parts. -->
+    <profile>
+      <id>quarkus</id>
+      <properties>
+        <junit.version>6.0.3</junit.version>
+        <left.out>**/JarsTest*</left.out>
+        <test>Quarkus*</test>
+      </properties>
+      <dependencyManagement>
+        <dependencies>
+          <dependency>
+            <groupId>io.quarkus</groupId>
+            <artifactId>quarkus-bom</artifactId>
+            <version>3.33.2</version>
+            <type>pom</type>
+            <scope>import</scope>
+          </dependency>
+        </dependencies>
+      </dependencyManagement>
+      <dependencies>
+        <dependency>
+          <groupId>io.quarkus</groupId>
+          <artifactId>quarkus-redis-client</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>io.quarkus</groupId>
+          <artifactId>quarkus-junit</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>http</classifier>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>sql</classifier>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>cluster</classifier>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>yaml</classifier>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>tls</classifier>
+        </dependency>
+        <dependency>
+          <groupId>io.hydrion</groupId>
+          <artifactId>hydrion</artifactId>
+          <version>${hydrion.version}</version>
+          <classifier>gpu</classifier>
+        </dependency>
+        <dependency>
+          <groupId>org.rocksdb</groupId>
+          <artifactId>rocksdbjni</artifactId>
+          <version>11.8.1</version>
+        </dependency>
+        <dependency>
+          <groupId>at.yawk.lz4</groupId>
+          <artifactId>lz4-java</artifactId>
+          <version>1.13.0</version>
+        </dependency>
+        <dependency>
+          <groupId>com.github.luben</groupId>
+          <artifactId>zstd-jni</artifactId>
+          <version>1.5.7-28</version>
+        </dependency>
+        <dependency>
+          <groupId>com.aayushatharva.brotli4j</groupId>
+          <artifactId>brotli4j</artifactId>
+          <version>1.24.0</version>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

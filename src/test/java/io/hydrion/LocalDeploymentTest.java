@@ -95,6 +95,16 @@ class LocalDeploymentTest {
     }
   }
 
+  /** The example in docs/cluster.md. */
+  @Test
+  void embeddedClient_reachesTheNewPrimary() {
+    try (var cluster = LocalDeployment.builder().shards(3).replicas(1).start()) {
+      cluster.primary().client().set("a", "1");
+      cluster.killPrimary("a");
+      assertThat(cluster.primary().client().get("a")).isEqualTo("1");
+    }
+  }
+
   @Test
   void shardWithoutServers_isDown_untilTheReset() {
     try (LocalDeployment cluster = LocalDeployment.builder().shards(2).replicas(1).start()) {

@@ -1,0 +1,145 @@
+package example;
+
+import io.hydrion.CommandException;
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.LocalDeployment;
+import io.hydrion.config.Config;
+import io.hydrion.event.NewEvent;
+import io.hydrion.event.client.EventClient;
+import io.hydrion.event.store.EventStore;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.logging.Logger;
+
+/** A use of each optional part, which throws when it does not work. */
+enum Part {
+  HTTP {
+    @Override
+    void use() throws Exception {
+      try (Hydrion server = Hydrion.start(config().httpPort(0).build())) {
+        String address = "://127.0.0.1:" + server.httpPort();
+        try (var reply = URI.create("http" + address + "/echo/hello").toURL().openStream()) {
+          require(reply.readAllBytes(), "hello");
+        }
+        for (String scheme : List.of("http", "grpc")) {
+          try (EventClient events = EventClient.open(URI.create(scheme + address))) {
+            NewEvent event = new NewEvent(scheme, "seen", new byte[1]);
+            events.append("stream", event, EventStore.ANY_VERSION).join();
+          }
+        }
+      }
+    }
+  },
+  SQL {
+    @Override
+    void use() {
+      String query =
+          "select 'sum ' || cast(sum(a.n) as varchar) from t a join t b on a.n = b.n"
+              + " where a.n in (select n from t where n > 1) and current_date > date '2020-01-01'";
+      try (Hydrion server = Hydrion.start()) {
+        call(server, "TABLE.CREATE t SCHEMA 1 n i64");
+        call(server, "TABLE.INSERT t ROWS 3 1 20 22");
+        require(server.client().call("TABLE.SQL", "1", "t", query), "sum 42");
+      }
+    }
+  },
+  CLUSTER {
+    @Override
+    void use() {
+      Config config = config().set("cluster-enabled", "yes").build();
+      try (Hydrion first = Hydrion.start(config);
+          Hydrion second = Hydrion.start(config)) {
+        call(first, "CLUSTER ADDSLOTSRANGE 0 16383");
+        call(second, "CLUSTER MEET 127.0.0.1 " + first.port() + " " + first.clusterPort());
+        while (!text(call(second, "CLUSTER NODES")).contains("0-16383")) {
+          Thread.yield(); // the caller has a timeout
+        }
+      }
+    }
+  },
+  YAML {
+    @Override
+    void use() throws Exception {
+      Path file = Files.writeString(Files.createTempFile("config", ".yaml"), "databases: 3");
+      try (Hydrion server = Hydrion.start(config().file(file).build())) {
+        require(call(server, "CONFIG GET databases"), "3");
+      } finally {
+        Files.delete(file);
+      }
+    }
+  },
+  TLS {
+    @Override
+    void use() {
+      StringBuffer lines = new StringBuffer();
+      Logger log = Logger.getLogger("io.hydrion.tls.Tls");
+      log.setFilter(line -> lines.append(line.getMessage()) != null);
+      LocalDeployment.builder().tls(true).start().close();
+      log.setFilter(null);
+      require(lines, "BoringSSL");
+    }
+  },
+  GPU {
+    @Override
+    void use() {
+      try (Hydrion server = Hydrion.start()) {
+        call(server, "CODEC.ENCODE PACK 12345678 DEVICE GPU");
+      } catch (CommandException e) { // most machines have no GPU
+        if (e.getMessage().contains("org.bytedeco") || e.getMessage().contains("dependency")) {
+          throw e;
+        }
+      }
+    }
+  },
+  ROCKSDB("STORE.CREATE cold ENGINE disk"),
+  LZ4("STORE.CREATE small COMPRESSION lz4"),
+  ZSTD("CODEC.ENCODE ZSTD text"),
+  BROTLI("CODEC.ENCODE BROTLI text");
+
+  private final String command;
+
+  Part() {
+    this("");
+  }
+
+  Part(String command) {
+    this.command = command;
+  }
+
+  void use() throws Exception {
+    try (Hydrion server = Hydrion.start()) {
+      call(server, command);
+    }
+  }
+
+  public static void main(String[] name) throws Exception {
+    valueOf(name[0]).use();
+  }
+
+  private static Config.Builder config() {
+    return Config.builder().port(0).bind("127.0.0.1");
+  }
+
+  private static Object call(Hydrion server, String command) {
+    HydrionClient client = server.client();
+    return client.call(command.split(" "));
+  }
+
+  private static String text(Object reply) {
+    return switch (reply) {
+      case byte[] bytes -> new String(bytes, StandardCharsets.UTF_8);
+      case List<?> list -> list.stream().map(Part::text).toList().toString();
+      default -> reply.toString();
+    };
+  }
+
+  private static void require(Object reply, String part) {
+    if (!text(reply).contains(part)) {
+      throw new AssertionError("no " + part + " in " + text(reply));
+    }
+  }
+}
