@@ -869,6 +869,8 @@
             <relocation><pattern>vertx.</pattern><shadedPattern>io.hydrion.shaded.vertx.</shadedPattern></relocation>
             <relocation><pattern>META-INF/vertx/</pattern><shadedPattern>io/hydrion/shaded/vertx/</shadedPattern></relocation>
             <relocation><pattern>ratis-version</pattern><shadedPattern>hydrion-ratis-version</shadedPattern></relocation>
+            <!-- Netty then finds no Flight Recorder, whose events cost a tenth of the time to start. -->
+            <relocation><pattern>jdk.jfr.</pattern><shadedPattern>io.hydrion.shaded.jdk.jfr.</shadedPattern></relocation>
             <!-- Netty looks for its native libraries under the prefix of its package. -->
             <relocation>
               <pattern>META-INF/native/libnetty</pattern>

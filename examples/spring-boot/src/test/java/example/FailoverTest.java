@@ -12,7 +12,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.data.redis.core.StringRedisTemplate;
 
-@SpringBootTest
+@SpringBootTest(properties = "spring.data.redis.timeout=2s")
 @HydrionTest(shards = 3, replicas = 1)
 class FailoverTest {
   @Autowired StringRedisTemplate template;

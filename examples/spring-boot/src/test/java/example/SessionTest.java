@@ -11,13 +11,16 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
+import org.springframework.data.redis.core.StringRedisTemplate;
 
 class SessionTest extends ShopTest {
   private final HttpClient browser =
       HttpClient.newBuilder().cookieHandler(new CookieManager()).build();
 
   @LocalServerPort int port;
+  @Autowired StringRedisTemplate template;
 
   @AfterEach
   void closeBrowser() {
@@ -36,9 +39,10 @@ class SessionTest extends ShopTest {
   void cart_isGoneAfterAnHour(LocalDeployment redis) throws Exception {
     assertThat(addToCart()).isEqualTo("1");
     assertThat(addToCart()).isEqualTo("2");
+    assertThat(template.keys("spring:session:*")).hasSize(1);
 
     redis.advanceClock(Duration.ofHours(1));
 
-    assertThat(addToCart()).isEqualTo("1");
+    assertThat(template.keys("spring:session:*")).isEmpty();
   }
 }

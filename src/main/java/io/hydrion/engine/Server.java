@@ -21,6 +21,7 @@ import io.hydrion.server.resp.RespServer;
 import io.hydrion.time.Clock;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.SeededHash;
+import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -136,8 +137,15 @@ public final class Server implements AutoCloseable {
       Disk plainDisk,
       boolean isProcess,
       @Nullable MetadataQuorum quorum) {
-    Disk disk = DataEncryption.open(settings, plainDisk, isProcess);
-    Engine engine = newEngine(settings, clock, random, disk);
+    Thread preload = RespServer.preload(settings);
+    Disk disk;
+    Engine engine;
+    try {
+      disk = DataEncryption.open(settings, plainDisk, isProcess);
+      engine = newEngine(settings, clock, random, disk);
+    } finally {
+      Uninterruptibles.run(preload::join);
+    }
     RespServer server = null;
     boolean listens = false;
     try {

@@ -16,6 +16,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.config.ApplyHook;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.Transport;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.Backend;
@@ -26,6 +27,7 @@ import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.OsErrors;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -35,10 +37,12 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.DefaultChannelId;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.epoll.Epoll;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.channel.unix.DomainSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -105,6 +109,27 @@ public final class RespServer implements AutoCloseable {
           (EventLoop) loop,
           new LoopContext(worker, backend.durability(), backend.context().clock()));
     }
+  }
+
+  /**
+   * Loads Netty in a thread of its own, since the first time takes as long as creating an engine.
+   * Join it before using Netty's buffers: their classes initialize each other.
+   */
+  public static Thread preload(Settings settings) {
+    return Thread.ofPlatform()
+        .name("hydrion-preload")
+        .start(
+            () -> {
+              if (settings.get(TRANSPORT) != Transport.NIO) {
+                var unused = Epoll.isAvailable();
+              }
+              var unused =
+                  List.of(
+                      DefaultChannelId.newInstance(),
+                      PooledByteBufAllocator.DEFAULT,
+                      ByteBufAllocator.DEFAULT,
+                      new ServerBootstrap());
+            });
   }
 
   /** The group of the accepting thread; if it cannot be created, the other group is closed. */

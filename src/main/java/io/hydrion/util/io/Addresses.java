@@ -29,7 +29,7 @@ public final class Addresses {
   /** The IP address in a {@link #text}; null for any other text. No name is looked up. */
   public static @Nullable InetAddress ip(String text) {
     int colon = text.lastIndexOf(':');
-    return colon < 0
+    return colon < 0 || text.startsWith("?") // no socket; this spares the start from loading Netty
         ? null
         : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));
   }
