@@ -240,7 +240,7 @@ public abstract sealed class EventClient implements AutoCloseable
    * Sends a request from the event loop, because a response that arrived before its handler was set
    * would be lost.
    */
-  private <T extends @Nullable Object> CompletableFuture<T> call(Supplier<Future<T>> request) {
+  private <T> CompletableFuture<T> call(Supplier<Future<T>> request) {
     if (pending.incrementAndGet() > PENDING_MAX) {
       pending.decrementAndGet();
       return CompletableFuture.failedFuture(
@@ -284,7 +284,11 @@ public abstract sealed class EventClient implements AutoCloseable
 
   abstract Future<Void> sendSnapshot(String stream, long version, byte[] data);
 
-  abstract Future<@Nullable StoredSnapshot> fetchSnapshot(String stream);
+  /**
+   * Completes with null if there is none. With a type annotation beside a type of Vert.x, javac
+   * could not read this class in an application that lacks the part for HTTP.
+   */
+  abstract Future<StoredSnapshot> fetchSnapshot(String stream);
 
   abstract Future<Void> removeSnapshot(String stream);
 

@@ -235,7 +235,7 @@ final class GrpcEventClient extends EventClient {
   }
 
   @Override
-  Future<@Nullable StoredSnapshot> fetchSnapshot(String stream) {
+  Future<StoredSnapshot> fetchSnapshot(String stream) {
     return find("LoadSnapshot", snapshotRequest(stream), Proto.Snapshot.getDefaultInstance())
         .map(messages -> messages.isEmpty() ? null : EventMessages.snapshot(messages.getFirst()));
   }

@@ -246,7 +246,7 @@ final class HttpEventClient extends EventClient {
   }
 
   @Override
-  Future<@Nullable StoredSnapshot> fetchSnapshot(String stream) {
+  Future<StoredSnapshot> fetchSnapshot(String stream) {
     return send(requests, HttpMethod.GET, path(stream) + "/snapshot", null)
         .compose(
             response ->
