@@ -885,6 +885,7 @@
                 <exclude>io/hydrion/backup/**</exclude>
                 <exclude>**/module-info.class</exclude>
                 <exclude>**/*.proto</exclude>
+                <exclude>META-INF/MANIFEST.MF</exclude>
                 <exclude>META-INF/DUMMY.*</exclude>
                 <exclude>META-INF/INDEX.LIST</exclude>
                 <exclude>META-INF/io.netty.versions.properties</exclude>
@@ -905,14 +906,10 @@
           </filters>
           <transformers>
             <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
-              <manifestEntries>
-                <!-- An empty one is removed. -->
-                <Automatic-Module-Name/>
-                <Class-Path/>
-                <Main-Class/>
-                <Multi-Release>true</Multi-Release>
-              </manifestEntries>
+            <!-- The transformer for manifests never ends on the OSGi headers of relocated packages. -->
+            <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
+              <resource>META-INF/MANIFEST.MF</resource>
+              <file>${project.basedir}/src/main/library/MANIFEST.MF</file>
             </transformer>
             <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
               <resource>META-INF/LICENSE</resource>
