@@ -900,7 +900,6 @@
                 <exclude>META-INF/versions/*/reactor/**</exclude>
                 <exclude>android/**</exclude>
                 <exclude>codegen/**</exclude>
-                <exclude>org/jspecify/**</exclude>
               </excludes>
             </filter>
           </filters>
@@ -1047,6 +1046,8 @@
                   <include>org.yaml:*</include>
                   <include>io.projectreactor:*</include>
                   <include>org.apache.ratis:*</include>
+                  <!-- ClusterJson reads @Nullable. Not relocated: tools know it on our API. -->
+                  <include>org.jspecify:*</include>
                   <include>org.reactivestreams:*</include>
                   <include>org.slf4j:*</include>
                 </includes>

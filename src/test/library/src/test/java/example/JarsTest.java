@@ -34,11 +34,11 @@ class JarsTest {
   private static final Path LIBRARY = location(Hydrion.class);
   private static final EnumSet<Part> WITH_CLASSIFIER = EnumSet.range(Part.HTTP, Part.GPU);
 
-  /** Names that no other jar has, or that nothing looks up. */
+  /** Names that no other jar has, or that nothing looks up; and annotations that never change. */
   private static final String HARMLESS =
       "(META-INF/versions/\\d+/)?io/hydrion/.*|META-INF/services/io\\.hydrion\\..*"
           + "|META-INF/native/libio_hydrion_.*|hydrion-.*|META-INF/(MANIFEST.MF|spring.factories)"
-          + "|META-INF/.*(?i:LICENSE|NOTICE|DEPENDENCIES|README).*";
+          + "|META-INF/.*(?i:LICENSE|NOTICE|DEPENDENCIES|README).*|org/jspecify/.*";
 
   private static Path location(Class<?> type) {
     return Path.of(URI.create(type.getProtectionDomain().getCodeSource().getLocation() + ""));

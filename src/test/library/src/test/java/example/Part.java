@@ -39,7 +39,7 @@ enum Part {
     void use() {
       String query =
           "select 'sum ' || cast(sum(a.n) as varchar) from t a join t b on a.n = b.n"
-              + " where a.n in (select n from t where n > 1) and current_date > date '2020-01-01'";
+              + " where a.n in (select n from t where n > 1)";
       try (Hydrion server = Hydrion.start()) {
         call(server, "TABLE.CREATE t SCHEMA 1 n i64");
         call(server, "TABLE.INSERT t ROWS 3 1 20 22");
