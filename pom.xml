@@ -898,7 +898,11 @@
                 <exclude>META-INF/versions/*/com/**</exclude>
                 <exclude>META-INF/versions/*/org/**</exclude>
                 <exclude>META-INF/versions/*/reactor/**</exclude>
+                <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
+                <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
+                <exclude>io/vertx/core/logging/Log4j2*</exclude>
                 <exclude>android/**</exclude>
+                <exclude>assets/**</exclude>
                 <exclude>codegen/**</exclude>
               </excludes>
             </filter>
@@ -1120,6 +1124,9 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.2.0</version>
+        <configuration>
+          <pomFile>${library}/pom.xml</pomFile>
+        </configuration>
         <executions>
           <execution>
             <id>default-install</id>
@@ -1132,13 +1139,75 @@
               <goal>install-file</goal>
             </goals>
             <configuration>
-              <pomFile>${library}/pom.xml</pomFile>
               <file>${library}/hydrion.jar</file>
-              <files>${library}/hydrion-http.jar,${library}/hydrion-sql.jar,${library}/hydrion-cluster.jar,${library}/hydrion-tls.jar,${library}/hydrion-yaml.jar,${library}/hydrion-gpu.jar</files>
-              <classifiers>http,sql,cluster,tls,yaml,gpu</classifiers>
-              <types>jar,jar,jar,jar,jar,jar</types>
               <sources>${library.sources}</sources>
               <javadoc>${library.javadoc}</javadoc>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-http</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-http.jar</file>
+              <classifier>http</classifier>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-sql</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-sql.jar</file>
+              <classifier>sql</classifier>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-cluster</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-cluster.jar</file>
+              <classifier>cluster</classifier>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-tls</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-tls.jar</file>
+              <classifier>tls</classifier>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-yaml</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-yaml.jar</file>
+              <classifier>yaml</classifier>
+            </configuration>
+          </execution>
+          <execution>
+            <id>library-gpu</id>
+            <phase>install</phase>
+            <goals>
+              <goal>install-file</goal>
+            </goals>
+            <configuration>
+              <file>${library}/hydrion-gpu.jar</file>
+              <classifier>gpu</classifier>
             </configuration>
           </execution>
         </executions>

@@ -108,14 +108,13 @@ public final class Server implements AutoCloseable {
     Server server = listen(new Settings(config), clock, random, disk, false, quorum);
     boolean started = false;
     try {
-      started = server.load();
-      if (!started) {
+      if (!server.load()) {
         throw new IllegalStateException("SHUTDOWN was called while the keys were loaded");
       }
       server.startGateway();
+      started = true;
       return server;
     } catch (IOException e) {
-      started = false;
       throw new UncheckedIOException(e);
     } finally {
       if (!started) {

@@ -7,6 +7,7 @@ import java.io.Externalizable;
 import java.io.IOException;
 import java.io.ObjectInputFilter;
 import java.io.ObjectInputStream;
+import java.io.ObjectStreamClass;
 import java.lang.reflect.Field;
 import java.util.List;
 import java.util.Map;
@@ -18,10 +19,19 @@ import org.jspecify.annotations.Nullable;
  * and stops listening for good after a message that lacks a part.
  */
 final class GossipInput extends ObjectInputStream {
+  private static final String LIBRARY = ".scalecube.";
+
+  /** What precedes that in our class names. Embedded nodes and servers differ in it. */
+  private static final String PREFIX =
+      Member.class.getName().substring(0, Member.class.getName().indexOf(LIBRARY));
+
   /** The messages are serialized objects of the library, and of few other classes. */
   private static final ObjectInputFilter FILTER =
       ObjectInputFilter.Config.createFilter(
-          "maxdepth=20;maxarray=1000000;io.scalecube.cluster.**;java.util.*;java.lang.*;!*");
+          "maxdepth=20;maxarray=1000000;"
+              + PREFIX
+              + LIBRARY
+              + "cluster.**;java.util.*;java.lang.*;!*");
 
   /** The only integers besides sizes count how often a member has changed. */
   private static final int SIZE_MAX = 1_000_000;
@@ -56,6 +66,16 @@ final class GossipInput extends ObjectInputStream {
       check(message, MESSAGES);
       return message;
     }
+  }
+
+  @Override
+  protected Class<?> resolveClass(ObjectStreamClass type)
+      throws IOException, ClassNotFoundException {
+    int at = type.getName().indexOf(LIBRARY);
+    return at < 0
+        ? super.resolveClass(type)
+        : Class.forName(
+            PREFIX + type.getName().substring(at), false, Member.class.getClassLoader());
   }
 
   @Override

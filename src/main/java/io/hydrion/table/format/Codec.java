@@ -33,7 +33,7 @@ public enum Codec {
   LZ4 {
     @Override
     void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
-      try (OutputStream out = new LZ4FrameOutputStream(to)) {
+      try (OutputStream out = Lz4Streams.encoder(to)) {
         out.write(from);
       }
     }
@@ -46,22 +46,21 @@ public enum Codec {
   ZSTD {
     @Override
     void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
-      try (OutputStream out = new ZstdOutputStream(to)) {
+      try (OutputStream out = ZstdStreams.encoder(to)) {
         out.write(from);
       }
     }
 
     @Override
     void decode(byte[] from, Output to, Packer packer) throws IOException {
-      to.copy(new ZstdInputStream(new ByteArrayInputStream(from)));
+      to.copy(ZstdStreams.decoder(from));
     }
   },
   BROTLI {
     @Override
     void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
       load();
-      Encoder.Parameters quality = Encoder.Parameters.create(BROTLI_QUALITY);
-      try (OutputStream out = new BrotliOutputStream(to, quality)) {
+      try (OutputStream out = BrotliStreams.encoder(to)) {
         out.write(from);
       }
     }
@@ -69,7 +68,7 @@ public enum Codec {
     @Override
     void decode(byte[] from, Output to, Packer packer) throws IOException {
       load();
-      to.copy(new BrotliInputStream(new ByteArrayInputStream(from)));
+      to.copy(BrotliStreams.decoder(from));
     }
 
     private void load() {
@@ -215,6 +214,34 @@ public enum Codec {
       throw missing();
     }
     return to.toBytes();
+  }
+
+  // In classes of their own: the JVM would load all three libraries to verify the constants.
+
+  private static final class Lz4Streams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new LZ4FrameOutputStream(to);
+    }
+  }
+
+  private static final class ZstdStreams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new ZstdOutputStream(to);
+    }
+
+    static InputStream decoder(byte[] from) throws IOException {
+      return new ZstdInputStream(new ByteArrayInputStream(from));
+    }
+  }
+
+  private static final class BrotliStreams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new BrotliOutputStream(to, Encoder.Parameters.create(BROTLI_QUALITY));
+    }
+
+    static InputStream decoder(byte[] from) throws IOException {
+      return new BrotliInputStream(new ByteArrayInputStream(from));
+    }
   }
 
   /** An embedded server has only the libraries that its application has added. */
