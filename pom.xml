@@ -889,7 +889,7 @@
                 <exclude>META-INF/DUMMY.*</exclude>
                 <exclude>META-INF/INDEX.LIST</exclude>
                 <exclude>META-INF/io.netty.versions.properties</exclude>
-                <exclude>META-INF/maven/**</exclude>
+                <exclude>%regex[META-INF/maven/(?!org.bytedeco/).*]</exclude>
                 <exclude>META-INF/native/*ratis*</exclude>
                 <exclude>META-INF/native-image/**</exclude>
                 <exclude>META-INF/proguard/**</exclude>
