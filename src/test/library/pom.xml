@@ -17,6 +17,7 @@
     <jdk.versions>[25,26)</jdk.versions>
     <junit.version>6.1.3</junit.version>
     <left.out>**/Quarkus*</left.out>
+    <test.options/>
   </properties>
 
   <dependencies>
@@ -76,7 +77,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.0</version>
         <configuration>
-          <argLine>-XX:TieredStopAtLevel=1</argLine>
+          <argLine>-XX:TieredStopAtLevel=1 ${test.options}</argLine>
         </configuration>
       </plugin>
     </plugins>
@@ -90,6 +91,7 @@
         <junit.version>6.0.3</junit.version>
         <left.out>**/JarsTest*</left.out>
         <test>Quarkus*</test>
+        <test.options>-Djava.util.logging.manager=org.jboss.logmanager.LogManager -Dquarkus.devservices.enabled=false</test.options>
       </properties>
       <dependencyManagement>
         <dependencies>

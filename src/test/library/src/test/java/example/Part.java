@@ -95,7 +95,7 @@ enum Part {
       }
     }
   },
-  ROCKSDB("STORE.CREATE cold ENGINE disk"),
+  ROCKSDB("STORE.CREATE cold MAXMEMORY 10mb ENGINE disk"),
   LZ4("STORE.CREATE small COMPRESSION lz4"),
   ZSTD("CODEC.ENCODE ZSTD text"),
   BROTLI("CODEC.ENCODE BROTLI text");
