@@ -20,7 +20,8 @@ enum Part {
   HTTP {
     @Override
     void use() throws Exception {
-      try (Hydrion server = Hydrion.start(config().httpPort(0).build())) {
+      Path files = Files.createTempDirectory(Path.of("../../../target"), "events");
+      try (Hydrion server = Hydrion.start(config().httpPort(0).baseDirectory(files).build())) {
         String address = "://127.0.0.1:" + server.httpPort();
         try (var reply = URI.create("http" + address + "/echo/hello").toURL().openStream()) {
           require(reply.readAllBytes(), "hello");
