@@ -19,7 +19,9 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.time.Clock;
+import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.SeededHash;
+import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -36,7 +38,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
-import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -103,21 +104,17 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
-    // Log4j shows only errors unless the application has configured it.
-    config
-        .warnings()
-        .forEach(line -> LOG.log(LOG.isWarnEnabled() ? Level.WARN : Level.ERROR, line));
+    config.warnings().forEach(LOG::warn);
     Server server = listen(new Settings(config), clock, random, disk, false, quorum);
     boolean started = false;
     try {
-      started = server.load();
-      if (!started) {
+      if (!server.load()) {
         throw new IllegalStateException("SHUTDOWN was called while the keys were loaded");
       }
       server.startGateway();
+      started = true;
       return server;
     } catch (IOException e) {
-      started = false;
       throw new UncheckedIOException(e);
     } finally {
       if (!started) {
@@ -139,8 +136,15 @@ public final class Server implements AutoCloseable {
       Disk plainDisk,
       boolean isProcess,
       @Nullable MetadataQuorum quorum) {
-    Disk disk = DataEncryption.open(settings, plainDisk, isProcess);
-    Engine engine = newEngine(settings, clock, random, disk);
+    Thread preload = RespServer.preload(settings);
+    Disk disk;
+    Engine engine;
+    try {
+      disk = DataEncryption.open(settings, plainDisk, isProcess);
+      engine = newEngine(settings, clock, random, disk);
+    } finally {
+      Uninterruptibles.run(preload::join);
+    }
     RespServer server = null;
     boolean listens = false;
     try {
@@ -310,6 +314,8 @@ public final class Server implements AutoCloseable {
               throw e;
             }
             LOG.warn("{}; going on without HTTP", e.getMessage());
+          } catch (NoClassDefFoundError e) {
+            throw HTTP_PORT.error(OptionalDependency.HTTP.neededBy("http-port"));
           }
           isGatewayDone = true;
         }
@@ -378,6 +384,11 @@ public final class Server implements AutoCloseable {
       engine.shutdown.stop();
     }
     return can;
+  }
+
+  /** Closes the connections of all RESP clients. */
+  public void cutConnections() {
+    server.cutConnections();
   }
 
   /** Ends the process without waiting for anything. */

@@ -9,6 +9,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -114,7 +115,12 @@ public abstract sealed class EventClient implements AutoCloseable
       throw new IllegalArgumentException(
           "no scheme and host in " + server.getRawSchemeSpecificPart());
     }
-    HttpClientOptions tls = new HttpClientOptions();
+    HttpClientOptions tls;
+    try {
+      tls = new HttpClientOptions();
+    } catch (NoClassDefFoundError e) {
+      throw new IllegalStateException(OptionalDependency.HTTP.neededBy("EventClient"), e);
+    }
     if (keys != null) {
       tls.setKeyCertOptions(KeyCertOptions.wrap(keys));
     }
@@ -234,7 +240,7 @@ public abstract sealed class EventClient implements AutoCloseable
    * Sends a request from the event loop, because a response that arrived before its handler was set
    * would be lost.
    */
-  private <T extends @Nullable Object> CompletableFuture<T> call(Supplier<Future<T>> request) {
+  private <T> CompletableFuture<T> call(Supplier<Future<T>> request) {
     if (pending.incrementAndGet() > PENDING_MAX) {
       pending.decrementAndGet();
       return CompletableFuture.failedFuture(
@@ -278,7 +284,11 @@ public abstract sealed class EventClient implements AutoCloseable
 
   abstract Future<Void> sendSnapshot(String stream, long version, byte[] data);
 
-  abstract Future<@Nullable StoredSnapshot> fetchSnapshot(String stream);
+  /**
+   * Completes with null if there is none. With a type annotation beside a type of Vert.x, javac
+   * could not read this class in an application that lacks the part for HTTP.
+   */
+  abstract Future<StoredSnapshot> fetchSnapshot(String stream);
 
   abstract Future<Void> removeSnapshot(String stream);
 

@@ -6,6 +6,7 @@ import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import io.hydrion.util.OptionalDependency;
 import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
@@ -55,7 +56,7 @@ final class Driver {
     }
     String message = String.valueOf(cause.getMessage());
     if (cause instanceof ClassNotFoundException && message.startsWith("org.bytedeco")) {
-      return "org.bytedeco:cuda is not on the class path";
+      return OptionalDependency.GPU.neededBy("the GPU");
     }
     if (message.contains("libcuda.so.1: cannot open")) {
       return "NVIDIA's driver (libcuda.so.1) is not installed";
