@@ -2,11 +2,11 @@ package io.hydrion.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.util.DeferredJars;
+import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import io.hydrion.util.OptionalDependency;
 import org.jspecify.annotations.Nullable;
 
 /** Loads the CUDA binding on first use, and explains what to install if that fails. */
