@@ -808,7 +808,7 @@ public final class ColdKeys {
 
   /**
    * The names of some keys on disk that have expired, or have fields that did. Each is given once:
-   * the caller has to look it up. The caller holds no lock.
+   * the caller has to look it up. Damaged ones are left out. The caller holds no lock.
    */
   public List<byte[]> takeDue(long nowMillis, int most) {
     List<byte[]> names = new ArrayList<>();
@@ -816,31 +816,40 @@ public final class ColdKeys {
     if (next[0] > nowMillis) {
       return names;
     }
+    long from = next[0];
+    long[] reached = {from};
+    next[0] = Partition.NEVER;
     try {
-      long from = next[0];
-      long[] rest = {Partition.NEVER};
       disk.current()
           .scan(
               TierKey.deadlines(id, from),
               TierKey.deadlines(id, Partition.NEVER),
               (deadline, nothing) -> {
-                long at = TierKey.timeOf(deadline);
-                if (at > nowMillis || names.size() == most) {
-                  rest[0] = at;
+                reached[0] = TierKey.timeOf(deadline);
+                if (reached[0] > nowMillis || names.size() == most) {
+                  next[0] = reached[0];
                   return false;
                 }
-                TierKey key = TierKey.ofDeadline(deadline);
-                byte[] stored = disk.current().get(key.bytes());
-                if (stored != null) {
-                  names.add(parse(key, stored).copyKey());
-                }
+                addName(TierKey.ofDeadline(deadline), names);
                 return true;
               });
-      next[0] = rest[0];
+    } catch (TierException e) { // the deadlines themselves are damaged; it goes on behind them
+      next[0] = Math.min(nowMillis, reached[0] + (nowMillis - reached[0]) / 16) + 1;
     } finally {
       expectDueAt(next[0]);
     }
     return names;
+  }
+
+  private void addName(TierKey key, List<byte[]> names) {
+    try {
+      byte[] stored = disk.current().get(key.bytes());
+      if (stored != null) {
+        names.add(parse(key, stored).copyKey());
+      }
+    } catch (TierException e) {
+      // The tier reports it. One damaged key must not keep the others from expiring.
+    }
   }
 
   private long takeSoonest(long nowMillis) {

@@ -165,7 +165,9 @@ final class SlotImport {
 
   private void checkComplete() throws IOException {
     if (server.context().keyspace().isIncomplete(slots)) {
-      throw new IOException("keys that had arrived have been flushed, or evicted for maxmemory");
+      throw new IOException(
+          "keys that had arrived have been flushed, dropped with their store, or evicted for"
+              + " maxmemory");
     }
   }
 

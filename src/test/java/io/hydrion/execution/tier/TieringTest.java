@@ -597,6 +597,16 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  void damagedFile_doesNotKeepOtherKeysFromExpiring() throws IOException {
+    Hydrion server = startWith("", "tier-memory 4mb");
+    HydrionClient client = fill(server, " EX 100");
+    check(client, "DISK.PURGE", "OK");
+    damageLargestFile();
+    clock.advanceMillis(101_000);
+    await().atMost(PATIENCE).until(() -> (Long) run(client, "DBSIZE") <= 10);
+  }
+
+  @Test
   void replicaWhoseDiskFails_waitsForIt() {
     Hydrion primary =
         start(
