@@ -9,7 +9,7 @@ PIPELINES = [("get-p1", "GET"), ("set-p1", "SET"),
 SIZES = [(f"{case}-{size}", f"{label}, {text}")
          for size, text in (("1k", "1 KB, pipelines of 16"), ("100k", "100 KB"), ("1m", "1 MB"))
          for case, label in (("get", "GET"), ("set", "SET"), ("evict", "full cache"))]
-GROUPS = [("run", "Values of 64 bytes", PIPELINES), ("valkey", "Values of 64 bytes", PIPELINES),
+GROUPS = [("get-set", "Values of 64 bytes", PIPELINES), ("get-set-valkey", "Values of 64 bytes", PIPELINES),
           ("sizes", "Larger values", SIZES)]
 WIDTH, LEFT, RIGHT, ROW = 720, 220, 60, 18
 BETTER, LEVEL, WORSE = "#0072b2", "#999999", "#d55e00"

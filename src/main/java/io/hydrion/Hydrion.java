@@ -93,6 +93,12 @@ public final class Hydrion implements AutoCloseable {
     return ownClient;
   }
 
+  synchronized void resetClient() {
+    if (client != null) {
+      client.reset();
+    }
+  }
+
   /** A client shared by all callers; {@link #newClient} creates a separate one. */
   public synchronized HydrionClient client() {
     if (client == null) {

@@ -225,6 +225,16 @@ public final class HydrionClient implements AutoCloseable {
     }
   }
 
+  /** Ends a transaction that has been left open, and returns to database 0. */
+  void reset() {
+    if (!closed && connection.session().isInTransaction()) {
+      var unused = call("DISCARD");
+    }
+    if (!closed && connection.session().database() != 0) {
+      var unused = call("SELECT", "0");
+    }
+  }
+
   /** Closes the client; a call that is waiting in another thread ends with an exception. */
   @Override
   public void close() {

@@ -52,6 +52,7 @@ public final class LocalDeployment implements AutoCloseable {
   private static final long POLL_NANOS = 1_000_000;
 
   private final List<String> directives;
+  private final int replicaCount;
   private final Path directory;
   private final @Nullable SelfSignedCertificate certificate;
   private final @Nullable LocalQuorum quorum;
@@ -61,6 +62,11 @@ public final class LocalDeployment implements AutoCloseable {
   private final List<Killed> killed = new ArrayList<>();
   private final List<String> addresses = new ArrayList<>();
 
+  /** The ports of the first server. Outside a cluster, they are always the primary's. */
+  private int firstPort;
+
+  private int firstTlsPort;
+
   /**
    * @param id empty outside a cluster
    * @param slot one of its shard
@@ -69,6 +75,7 @@ public final class LocalDeployment implements AutoCloseable {
 
   private LocalDeployment(Builder builder) throws IOException {
     directives = List.copyOf(builder.directives);
+    replicaCount = builder.replicas;
     directory = Files.createTempDirectory("hydrion");
     certificate = builder.hasTls ? new SelfSignedCertificate(directory) : null;
     quorum = builder.shards > 0 ? new LocalQuorum() : null;
@@ -175,6 +182,8 @@ public final class LocalDeployment implements AutoCloseable {
         follow(launch(0, 0), primary);
       }
     }
+    firstPort = servers.getFirst().port();
+    firstTlsPort = servers.getFirst().tlsPort();
     for (Hydrion server : isCluster() ? servers : servers.subList(0, 1)) {
       addresses.add(HOST + ":" + (hasTls() ? server.tlsPort() : server.port()));
     }
@@ -435,9 +444,20 @@ public final class LocalDeployment implements AutoCloseable {
 
   /**
    * Prepares the deployment for the next test: replaces the servers that were killed, deletes all
-   * keys, and sets the clock back to the system's. Settings, users and scripts stay.
+   * keys, ends pauses and what the shared clients have left open, and sets the clock back to the
+   * system's. Settings, users, stores and scripts stay.
+   *
+   * @throws IllegalStateException when a node of a cluster has been shut down or closed
    */
   public synchronized void reset() {
+    if (servers.stream().anyMatch(server -> server.server.isStopRequested())
+        || (!isCluster() && servers.stream().noneMatch(server -> role(server).isPrimary()))) {
+      restart();
+    }
+    for (Hydrion server : servers) {
+      call(server, "CLIENT", "UNPAUSE");
+      server.resetClient();
+    }
     for (Killed gone : killed.reversed()) {
       Hydrion primary = primaryOf(gone.slot());
       if (primary == null) {
@@ -454,6 +474,20 @@ public final class LocalDeployment implements AutoCloseable {
     clock.reset();
     call(primary(), "FLUSHALL");
     awaitReplicas();
+  }
+
+  /** Replaces all servers, after a test has stopped one or left no primary. */
+  private void restart() {
+    if (isCluster()) {
+      throw new IllegalStateException("a test has stopped a node: use killPrimary for that");
+    }
+    servers.reversed().forEach(Hydrion::close);
+    servers.clear();
+    killed.clear();
+    Hydrion primary = launch(firstPort, firstTlsPort);
+    for (int i = 0; i < replicaCount; i++) {
+      follow(launch(0, 0), primary);
+    }
   }
 
   /** Stops all servers, and deletes their files. */

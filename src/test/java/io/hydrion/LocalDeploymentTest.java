@@ -169,6 +169,36 @@ class LocalDeploymentTest {
         .isInstanceOf(ConnectException.class);
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"MULTI", "SELECT 2", "CLIENT PAUSE 999999 WRITE", "REPLICAOF 127.0.0.1 1"})
+  void reset_undoesWhatWouldSpoilTheNextTest(String command) {
+    try (LocalDeployment deployment =
+        LocalDeployment.builder().replicas(1).directives("requirepass a").start()) {
+      var unused = deployment.primary().client().call(command.split(" "));
+      deployment.reset();
+      deployment.primary().client().set("a", "1");
+      assertThat(deployment.primary().store().get(new byte[] {'a'})).containsExactly('1');
+    }
+  }
+
+  @Test
+  void reset_replacesAServerThatWasClosed_onItsPort() {
+    try (LocalDeployment deployment = LocalDeployment.builder().replicas(1).start()) {
+      int port = deployment.primary().port();
+      deployment.primary().close();
+      deployment.reset();
+      assertThat(deployment.primary().port()).isEqualTo(port);
+      assertThat(deployment.replicas(deployment.primary())).hasSize(1);
+    }
+  }
+
+  @Test
+  void unknownDirective_isNamed() {
+    assertThatThrownBy(() -> LocalDeployment.builder().directives("maxmemroy 64mb").start())
+        .satisfies(e -> assertThat(e.toString()).contains("'maxmemroy'"));
+  }
+
   @Test
   void unbalancedQuotes_areRefused() {
     assertThatThrownBy(() -> LocalDeployment.builder().directives("requirepass \"a").start())

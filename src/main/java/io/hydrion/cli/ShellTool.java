@@ -12,11 +12,17 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Stack;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.IParameterPreprocessor;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -24,13 +30,14 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "cli",
     sortOptions = false,
+    preprocessor = ShellTool.HostOption.class,
     description = {
       "Runs commands on a server: the one given, those on standard input, or those typed at a"
           + " prompt.",
       "It follows the redirects of a cluster. The exit status is 1 after an error."
     })
 public final class ShellTool extends Tool {
-  @Option(names = "--host", description = "default: ${DEFAULT-VALUE}")
+  @Option(names = "--host", description = "also -h HOST; default: ${DEFAULT-VALUE}")
   private String host = "127.0.0.1";
 
   @Option(
@@ -75,6 +82,23 @@ public final class ShellTool extends Tool {
     this.in = in;
   }
 
+  /** Reads {@code -h HOST} as redis-cli does; alone, {@code -h} is the help of all tools. */
+  static final class HostOption implements IParameterPreprocessor {
+    @Override
+    @SuppressWarnings("JdkObsolete") // picocli's signature
+    public boolean preprocess(
+        Stack<String> words, CommandSpec tool, ArgSpec none, Map<String, Object> info) {
+      for (int i = words.size() - 1; i > 0 && words.get(i).startsWith("-"); i--) {
+        if (words.get(i).equals("-h")) {
+          words.set(i, "--host");
+        }
+        OptionSpec option = tool.optionsMap().get(words.get(i));
+        i -= option == null ? 0 : option.arity().min();
+      }
+      return false;
+    }
+  }
+
   @Override
   @Nullable String validate() {
     if (port < 1 || port > 0xffff) {
@@ -82,6 +106,9 @@ public final class ShellTool extends Tool {
     }
     if (user != null && password == null) {
       return "--user needs --password";
+    }
+    if (command.stream().anyMatch(word -> word.contains("\ufffd"))) { // the JVM has replaced bytes
+      return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
     return readsArgument && command.isEmpty() ? "-x needs a command" : tls.validate();
   }

@@ -24,6 +24,13 @@ public final class ConfigException extends RuntimeException {
     return directive;
   }
 
+  /** Also names the directive, but not its arguments, which may be secret. */
+  @Override
+  @SuppressWarnings("OverrideThrowableToString") // the message is that of Redis
+  public String toString() {
+    return super.toString() + (directive == null ? "" : " (directive '" + directive + "')");
+  }
+
   /**
    * The message to print before exiting with status 1: Redis's lines, and the name of the file.
    *

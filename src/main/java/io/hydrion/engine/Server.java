@@ -232,7 +232,8 @@ public final class Server implements AutoCloseable {
     }
   }
 
-  private boolean isStopRequested() {
+  /** Whether it has been told to stop, or is closed. */
+  public boolean isStopRequested() {
     return stopRequested.getCount() == 0;
   }
 

@@ -53,6 +53,11 @@ record DeploymentSpec(List<String> directives, int shards, int replicas, boolean
     return new DeploymentSpec(List.copyOf(directives), shards, replicas, hasTls);
   }
 
+  /** Whether its directives declare ACL users. */
+  boolean hasUsers() {
+    return directives.stream().anyMatch(line -> line.matches("(?is)\\s*(user|aclfile)\\s.*"));
+  }
+
   LocalDeployment start() {
     return LocalDeployment.builder()
         .directives(directives.toArray(String[]::new))

@@ -73,7 +73,8 @@ final class SpringSupport implements ContextCustomizerFactory {
       ConfigurableEnvironment environment = context.getEnvironment();
       environment
           .getPropertySources()
-          .addFirst(new MapPropertySource(BEAN, properties(deployment, environment)));
+          .addFirst(
+              new MapPropertySource(BEAN, properties(deployment, environment, spec.hasUsers())));
     }
 
     private LocalDeployment start(DefaultListableBeanFactory beans) {
@@ -88,15 +89,21 @@ final class SpringSupport implements ContextCustomizerFactory {
   }
 
   private static Map<String, Object> properties(
-      LocalDeployment deployment, ConfigurableEnvironment environment) {
+      LocalDeployment deployment, ConfigurableEnvironment environment, boolean hasUsers) {
     Map<String, Object> properties = new HashMap<>();
     String scheme = deployment.hasTls() ? "rediss://" : "redis://";
     URI url = URI.create(scheme + deployment.addresses().getFirst());
     properties.put(REDIS + "host", url.getHost());
     properties.put(REDIS + "port", url.getPort());
     String password = deployment.password();
-    if (password != null) {
-      properties.put(REDIS + "password", password);
+    boolean hasUsername = environment.containsProperty(REDIS + "username");
+    if (!hasUsers || !hasUsername) { // else the test has declared the application's user
+      if (password != null) {
+        properties.put(REDIS + "password", password);
+      }
+      if (hasUsername || environment.containsProperty(REDIS + "password")) {
+        properties.put(REDIS + "username", "default"); // without requirepass, it takes any password
+      }
     }
     properties.put(REDIS + "ssl.enabled", deployment.hasTls());
     if (deployment.hasTls()) {

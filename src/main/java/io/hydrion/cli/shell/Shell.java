@@ -71,7 +71,10 @@ public final class Shell {
       if (reply instanceof ReplyError) {
         return Outcome.REFUSED;
       }
-      if (name.equals("QUIT")) {
+      if (!printer.isRead() && !STREAMING.matcher(name).matches()) {
+        printer.error("the output cannot be written");
+        return Outcome.DISCONNECTED;
+      } else if (name.equals("QUIT")) {
         session.close();
       } else if (!session.isInMulti() && STREAMING.matcher(name).matches()) {
         while (printer.isRead()) {

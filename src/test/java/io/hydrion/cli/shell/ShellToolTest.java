@@ -76,6 +76,25 @@ class ShellToolTest {
     return run(server.port(), out, input, arguments);
   }
 
+  @Test
+  void host_isNamedAsForRedisCli() {
+    assertThat(run("", "-n", "0", "-h", "127.0.0.1", "MSET", "k", "-h", "l", "1")).isZero();
+    assertThat(server.client().get("k")).isEqualTo("-h");
+  }
+
+  @Test
+  void argumentThatWasNoText_isRefused() {
+    assertThat(run("", "SET", "k", "\ufffd")).isOne();
+    assertThat(server.client().get("k")).isNull();
+  }
+
+  @Test
+  void outputThatCannotBeWritten_isAnError() throws IOException {
+    OutputStream closed = OutputStream.nullOutputStream();
+    closed.close();
+    assertThat(run(server.port(), closed, "", "PING")).isOne();
+  }
+
   private String out() {
     return out.toString(UTF_8);
   }
