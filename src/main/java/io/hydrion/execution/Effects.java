@@ -163,14 +163,17 @@ public final class Effects {
 
   /**
    * Reserves room for the effects of a write that is about to run. A client's deletion goes on
-   * without, since it may be what frees the memory.
+   * without, since it may be what frees the memory. So does a command that runs alone: it logs
+   * other bytes than it was sent, after a wait, and makes room for them itself.
    *
    * @throws StoreFullException if evicting keys may help
    * @throws CommandError if it may not
    */
   void prepare(Request request) {
     long most = request.byteCount() + (long) NUMBER_MAX * request.argc() + OPTIONS_BYTES;
-    if (length + most <= UNCHECKED_MAX || request.isReplaying()) {
+    if (length + most <= UNCHECKED_MAX
+        || request.isReplaying()
+        || request.hasFlag(CommandFlags.NO_MULTI)) {
       return;
     }
     long needed = request.respLength();

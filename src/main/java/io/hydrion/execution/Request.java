@@ -672,7 +672,7 @@ public final class Request implements Arguments {
 
   public byte[] copy(int i) {
     if (length(i) > SlabAllocator.SMALL_MAX && !Heap.hasReserveFor(length(i))) {
-      throw new StoreFullException("no room for a copy of an argument");
+      throw StoreFullException.beforeChanges(length(i));
     }
     return Bytes.copy(bytes, offset(i), length(i));
   }

@@ -512,8 +512,12 @@ public final class ColdKeys {
 
   /** The access bits of an absent key, given its stub from disk. Needs no lock. */
   private int readAccess(Entry stub) {
-    byte[] bits = hasAccessEntries ? disk.current().get(keyOf(stub).access()) : null;
-    return bits == null ? stub.access() : Bytes.getInt(bits, 0);
+    try {
+      byte[] bits = hasAccessEntries ? disk.current().get(keyOf(stub).access()) : null;
+      return bits == null ? stub.access() : Bytes.getInt(bits, 0);
+    } catch (TierException e) { // the tier reports it; the value is good without them
+      return stub.access();
+    }
   }
 
   /** Takes the value of a record that is not dirty out of memory. */

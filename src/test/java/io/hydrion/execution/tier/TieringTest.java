@@ -569,12 +569,16 @@ class TieringTest extends StoreServers {
   }
 
   private void damageLargestFile() throws IOException {
+    damageLargestFile(50);
+  }
+
+  private void damageLargestFile(int percent) throws IOException {
     try (Stream<Path> files = Files.list(directory.resolve("a/tier/data"));
         RandomAccessFile table =
             new RandomAccessFile(
                 files.max(comparingLong(file -> file.toFile().length())).orElseThrow().toFile(),
                 "rw")) {
-      table.seek(table.length() / 2);
+      table.seek(table.length() * percent / 100);
       table.write(new byte[64]);
     }
   }
@@ -601,7 +605,7 @@ class TieringTest extends StoreServers {
     Hydrion server = startWith("", "tier-memory 4mb");
     HydrionClient client = fill(server, " EX 100");
     check(client, "DISK.PURGE", "OK");
-    damageLargestFile();
+    damageLargestFile(1); // among records; a shard's deadlines follow them
     clock.advanceMillis(101_000);
     await().atMost(PATIENCE).until(() -> (Long) run(client, "DBSIZE") <= 10);
   }
