@@ -202,7 +202,7 @@ public final class TierDirectory implements AutoCloseable {
     if (open != null && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
       try {
         Path files = lockDirectory().resolve(DATA).resolve("overlay-" + (overlays + 1));
-        DiskTier.deleteTree(files);
+        FileDisk.deleteTree(files);
         open.disk()
             .overlay(provider().open(Files.createDirectories(files), settings.get(TIER_MEMORY)));
         overlays++;
@@ -214,7 +214,7 @@ public final class TierDirectory implements AutoCloseable {
 
   private static void empty(Path root) throws IOException {
     Files.deleteIfExists(root.resolve(CHECKPOINT));
-    DiskTier.deleteTree(root.resolve(DATA));
+    FileDisk.deleteTree(root.resolve(DATA));
   }
 
   /**
@@ -345,7 +345,7 @@ public final class TierDirectory implements AutoCloseable {
     Path root = directory;
     try (Closeable held = lock) {
       if (root != null && held != null && !Files.exists(root.resolve(CHECKPOINT))) {
-        DiskTier.deleteTree(isTemporary ? root : root.resolve(DATA));
+        FileDisk.deleteTree(isTemporary ? root : root.resolve(DATA));
       }
     } catch (IOException e) {
       LOG.warn("Cannot empty the directory of the disk tier: {}", OsErrors.textWithFile(e));

@@ -10,7 +10,6 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -80,17 +79,6 @@ public final class DiskTier {
     volume = Files.getFileStore(directory);
     current = new View(engine.current(), tombstones, false);
     look();
-  }
-
-  /** Deletes a directory with all its content, if it exists. */
-  public static void deleteTree(Path root) throws IOException {
-    if (Files.exists(root)) {
-      try (Stream<Path> files = Files.walk(root)) {
-        for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-          Files.deleteIfExists(file);
-        }
-      }
-    }
   }
 
   /** A number for the keys of one partition, which all begin with it. */

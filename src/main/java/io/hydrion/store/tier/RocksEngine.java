@@ -1,5 +1,6 @@
 package io.hydrion.store.tier;
 
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,7 +79,7 @@ final class RocksEngine implements StorageEngine {
         RocksDB.loadLibrary();
         isLoaded = true;
       } finally {
-        DiskTier.deleteTree(temporary);
+        FileDisk.deleteTree(temporary);
       }
     }
   }

@@ -24,12 +24,21 @@ public class FileDisk implements Disk {
   /** The size of a thread's off-heap buffer, through which writes pass. */
   private static final int PIECE = 256 * 1024;
 
-  /** Deletes a temporary directory with all that is in it, as far as that is possible. */
-  public static void deleteTemporary(Path directory) {
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.deleteIfExists(file);
+  /** Deletes a directory with all that is in it, if it exists. */
+  public static void deleteTree(Path root) throws IOException {
+    if (Files.exists(root)) {
+      try (Stream<Path> files = Files.walk(root)) {
+        for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+          Files.deleteIfExists(file);
+        }
       }
+    }
+  }
+
+  /** As {@link #deleteTree}, as far as that is possible. */
+  public static void deleteTemporary(Path directory) {
+    try {
+      deleteTree(directory);
     } catch (IOException e) {
       directory.toFile().deleteOnExit(); // somebody else has it open
     }

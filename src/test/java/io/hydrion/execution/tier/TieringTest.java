@@ -19,6 +19,7 @@ import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.testing.WireClient;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.Socket;
@@ -528,7 +529,7 @@ class TieringTest extends StoreServers {
     DiskTier tier = TestServers.engine(server).context().keyspace().stores().openTier().disk();
     tier.compact(); // into files of which nothing is cached
     if (isDeleted) {
-      DiskTier.deleteTree(directory.resolve("a/tier"));
+      FileDisk.deleteTree(directory.resolve("a/tier"));
     } else {
       damageLargestFile();
     }
