@@ -28,6 +28,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -589,6 +590,35 @@ class FullCacheTest {
       assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 3);
     }
     assertThat(table("DELETE", "t", "WHERE", "id >= 0")).isEqualTo(16_000L);
+  }
+
+  /** The largest load that is admitted leaves the least room for its copies. */
+  @ParameterizedTest
+  @CsvSource({"1, 1", "1, 12000", "1000, 40"})
+  void tableLoadsOfEverySize_intoAFullHeap_succeedOrAreRefused(int columns, int rows)
+      throws IOException {
+    start(true, "--maxmemory 100%");
+    List<String> names = IntStream.range(0, columns).mapToObj(i -> "c" + i).toList();
+    List<String> create = new ArrayList<>(words("CREATE t SCHEMA " + columns));
+    names.forEach(name -> create.addAll(List.of(name, "TEXT")));
+    table(create.toArray(String[]::new));
+    write((int) (info("maxmemory_effective") - 24 * MB), 50_000);
+    int loaded = 0;
+    for (int megabytes = 4; megabytes <= 22; megabytes += 2) {
+      StringBuilder csv = new StringBuilder(String.join(",", names));
+      String text = "x".repeat(megabytes * MB / columns / rows);
+      for (int i = 0; i < columns * rows; i++) {
+        csv.append(i % columns == 0 ? '\n' : ',').append(i).append(text);
+      }
+      try {
+        assertThat(table("LOAD", "t", "FORMAT", "CSV", csv.toString())).isEqualTo((long) rows);
+        loaded++;
+        table("DELETE", "t", "WHERE", "TRUE");
+      } catch (JedisDataException e) {
+        assertThat(e).hasMessageStartingWith("OOM");
+      }
+    }
+    assertThat(loaded).isPositive();
   }
 
   @Test

@@ -671,10 +671,14 @@ public final class Request implements Arguments {
   }
 
   public byte[] copy(int i) {
-    if (length(i) > SlabAllocator.SMALL_MAX && !Heap.hasReserveFor(length(i))) {
+    if (length(i) <= SlabAllocator.SMALL_MAX) {
+      return Bytes.copy(bytes, offset(i), length(i));
+    }
+    byte[] copy = Heap.tryAllocate(length(i), true, () -> Bytes.copy(bytes, offset(i), length(i)));
+    if (copy == null) {
       throw StoreFullException.beforeChanges(length(i));
     }
-    return Bytes.copy(bytes, offset(i), length(i));
+    return copy;
   }
 
   /** Whether an argument is a signed 64-bit integer in canonical decimal form. */

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,6 +147,17 @@ public final class Heap {
 
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
   public static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
+    return tryAllocate(length, usesReserve, () -> new byte[length]);
+  }
+
+  /**
+   * As {@link #tryBytes(int, boolean)}, for anything.
+   *
+   * @param length the most bytes that the allocation needs at a time
+   * @param allocation must neither wait nor ask the heap itself, since others may wait for it
+   */
+  public static <T> @Nullable T tryAllocate(
+      long length, boolean usesReserve, Supplier<T> allocation) {
     long needed = length - (usesReserve ? reserve() : 0);
     if (!fits(needed)) { // this may wait for a cycle, which should not hold up others
       return null;
@@ -161,9 +173,9 @@ public final class Heap {
       ALLOCATING.addAndGet(length);
     }
     try {
-      byte[] array = new byte[length];
+      T allocated = allocation.get();
       sample(); // a collection that made room for it has not counted it, and no holder does yet
-      return array;
+      return allocated;
     } catch (OutOfMemoryError e) { // the estimate was wrong, or the room is not in one piece
       return null;
     } finally {

@@ -816,13 +816,13 @@ public final class ColdKeys {
    */
   public List<byte[]> takeDue(long nowMillis, int most) {
     List<byte[]> names = new ArrayList<>();
-    long[] next = {takeSoonest(nowMillis)};
-    if (next[0] > nowMillis) {
+    long from = takeSoonest(nowMillis);
+    if (from > nowMillis) {
       return names;
     }
-    long from = next[0];
+    long next = from; // any other failure is tried again
     long[] reached = {from};
-    next[0] = Partition.NEVER;
+    long[] stoppedAt = {Partition.NEVER};
     try {
       disk.current()
           .scan(
@@ -831,16 +831,17 @@ public final class ColdKeys {
               (deadline, nothing) -> {
                 reached[0] = TierKey.timeOf(deadline);
                 if (reached[0] > nowMillis || names.size() == most) {
-                  next[0] = reached[0];
+                  stoppedAt[0] = reached[0];
                   return false;
                 }
                 addName(TierKey.ofDeadline(deadline), names);
                 return true;
               });
+      next = stoppedAt[0];
     } catch (TierException e) { // the deadlines themselves are damaged; it goes on behind them
-      next[0] = Math.min(nowMillis, reached[0] + (nowMillis - reached[0]) / 16) + 1;
+      next = Math.min(nowMillis, reached[0] + (nowMillis - reached[0]) / 16) + 1;
     } finally {
-      expectDueAt(next[0]);
+      expectDueAt(next);
     }
     return names;
   }

@@ -55,7 +55,7 @@ final class StringMinMax extends Accumulator {
     long more = end - start + (long) (old == null ? ARRAY_BYTES : -old.length);
     memory.take(more);
     taken += more;
-    best[group] = Arrays.copyOfRange(from, start, end);
+    best[group] = MemoryTracker.copy(from, start, end - start);
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.hydrion.table.data;
 
+import static io.hydrion.table.data.MemoryTracker.allocate;
+
 import java.nio.ByteBuffer;
 import java.nio.DoubleBuffer;
 import java.nio.IntBuffer;
@@ -229,12 +231,12 @@ public final class ColumnBuilder {
     int old = capacity();
     if (needed > old) {
       int grown = grow(old, needed);
-      MemoryTracker.requireHeap(grown * (strings ? 4L : 8L));
-      memory.take((grown - old) * (strings ? 4L : 8L));
+      long width = strings ? Integer.BYTES : Long.BYTES;
+      memory.take((grown - old) * width);
       switch (type.storage()) {
-        case LONG -> longs = Arrays.copyOf(longs, grown);
-        case DOUBLE -> doubles = Arrays.copyOf(doubles, grown);
-        case BYTES -> offsets = Arrays.copyOf(offsets, grown);
+        case LONG -> longs = allocate(grown * width, () -> Arrays.copyOf(longs, grown));
+        case DOUBLE -> doubles = allocate(grown * width, () -> Arrays.copyOf(doubles, grown));
+        case BYTES -> offsets = allocate(grown * width, () -> Arrays.copyOf(offsets, grown));
       }
     }
     if (nulls != null && nulls.length < capacity()) {
@@ -248,8 +250,7 @@ public final class ColumnBuilder {
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
       memory.take(grown - bytes.length); // first: asking the heap may take a collection
-      MemoryTracker.requireHeap(grown);
-      bytes = Arrays.copyOf(bytes, grown);
+      bytes = MemoryTracker.copy(bytes, 0, grown);
     }
   }
 

@@ -1,14 +1,22 @@
 package io.hydrion.table.data;
 
 import io.hydrion.memory.Heap;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks and limits the memory that a query allocates. Thread-safe. */
 public final class MemoryTracker {
   /** The heap's margin covers smaller allocations. */
   private static final int CHECKED_MIN = 1 << 20;
+
+  /** Smaller allocations are not worth a shared counter. */
+  private static final int COUNTED_MIN = 1 << 10;
+
+  /** The sum of the allocations between those two sizes, of all servers in the process. */
+  private static final AtomicLong UNCHECKED = new AtomicLong();
 
   private final LongSupplier limit;
   private final @Nullable MemoryTracker shared;
@@ -72,13 +80,51 @@ public final class MemoryTracker {
   }
 
   /**
-   * Fails unless the heap has room for a large allocation. Limits do not suffice: they know nothing
-   * of garbage, or of an array that is copied in order to grow.
+   * Fails unless the heap has room for an allocation. Limits do not suffice: they know nothing of
+   * garbage, or of an array that is copied in order to grow. Small ones are checked by their sum,
+   * since a table may have a thousand columns.
    */
   public static void requireHeap(long bytes) {
-    if (bytes >= CHECKED_MIN && !Heap.hasRoomFor(bytes)) {
-      throw new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
+    if (bytes >= CHECKED_MIN ? !Heap.hasRoomFor(bytes) : isCheckDue(bytes) && Heap.isExhausted()) {
+      throw noRoom();
     }
+  }
+
+  private static boolean isCheckDue(long bytes) {
+    return bytes >= COUNTED_MIN && UNCHECKED.addAndGet(bytes) % CHECKED_MIN < bytes;
+  }
+
+  /**
+   * Allocates something whose size depends on the data.
+   *
+   * @param bytes the most that it needs at a time
+   * @param allocation must neither wait nor ask the heap itself
+   * @throws TableException if the heap has no room
+   */
+  public static <T> T allocate(long bytes, Supplier<T> allocation) {
+    if (bytes < CHECKED_MIN) {
+      requireHeap(bytes);
+      return allocation.get();
+    }
+    T allocated = Heap.tryAllocate(bytes, false, allocation);
+    if (allocated == null) {
+      throw noRoom();
+    }
+    return allocated;
+  }
+
+  /** As {@link #allocate}, for zeroes. */
+  public static byte[] newBytes(int length) {
+    return allocate(length, () -> new byte[length]);
+  }
+
+  /** As {@link #allocate}, for a copy of a range. It may be longer than the source. */
+  public static byte[] copy(byte[] from, int offset, int length) {
+    return allocate(length, () -> Arrays.copyOfRange(from, offset, offset + length));
+  }
+
+  private static TableException noRoom() {
+    return new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
   }
 
   public void free(long bytes) {

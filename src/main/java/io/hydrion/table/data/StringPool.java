@@ -26,7 +26,7 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
   }
 
   public byte[] get(int i) {
-    return Bytes.copy(bytes, offsets[i], length(i));
+    return MemoryTracker.copy(bytes, offsets[i], length(i));
   }
 
   public boolean equal(int i, StringPool other, int j) {
@@ -47,8 +47,9 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
 
   /** The same strings in arrays without spare capacity. */
   public StringPool trimmed() {
-    return new StringPool(
-        Arrays.copyOf(bytes, offsets[size]), Arrays.copyOf(offsets, Math.max(size + 1, 2)), size);
+    byte[] exact =
+        bytes.length == offsets[size] ? bytes : MemoryTracker.copy(bytes, 0, offsets[size]);
+    return new StringPool(exact, Arrays.copyOf(offsets, Math.max(size + 1, 2)), size);
   }
 
   public long memoryBytes() {

@@ -9,6 +9,9 @@ import java.util.regex.Pattern;
 public final class ValueText {
   private static final int SHOWN_MAX = 60;
 
+  /** The longest number or time. An F64 with all of its digits takes about 1,100 bytes. */
+  private static final int NUMBER_BYTES_MAX = 4096;
+
   /** pandas writes the integers of a column with NULLs as {@code 1.0}. */
   private static final Pattern ZERO_FRACTION = Pattern.compile("\\.0++\\z");
 
@@ -28,7 +31,14 @@ public final class ValueText {
     }
   }
 
+  private static void checkLength(Type type, byte[] a, int off, int len) {
+    if (len > NUMBER_BYTES_MAX) {
+      throw unreadable(a, off, len, type);
+    }
+  }
+
   static long parseLong(Type type, byte[] a, int off, int len) {
+    checkLength(type, a, off, len);
     return switch (type.kind()) {
       case BOOL -> parseBool(a, off, len);
       case I32, I64 -> parseInteger(type, a, off, len);
@@ -65,6 +75,7 @@ public final class ValueText {
   }
 
   static double parseDouble(Type type, byte[] a, int off, int len) {
+    checkLength(type, a, off, len);
     String text = Bytes.string(a, off, len);
     switch (text.toLowerCase(Locale.ROOT)) {
       case "nan" -> {

@@ -1,16 +1,20 @@
 package io.hydrion.table.encoding;
 
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Reads what {@link ByteWriter} writes. Declared lengths are not trusted: an array is allocated
- * only after its bytes have been read.
+ * Reads what {@link ByteWriter} writes. Declared lengths are not trusted: an array grows as its
+ * bytes arrive.
  */
 public final class ByteReader {
+  private static final int STEP_MIN = 1 << 16;
+
   private final InputStream in;
 
   public ByteReader(InputStream in) {
@@ -22,9 +26,15 @@ public final class ByteReader {
     if (n < 0 || n > Integer.MAX_VALUE - 8) {
       throw TableException.format("invalid length %d", n);
     }
-    byte[] bytes = in.readNBytes((int) n);
-    if (bytes.length < n) {
-      throw TableException.format("the data end too early");
+    byte[] bytes = Bytes.EMPTY;
+    while (bytes.length < n) {
+      int read = bytes.length;
+      long more =
+          n - read <= STEP_MIN ? STEP_MIN : Math.max(in.available(), Math.max(read, STEP_MIN));
+      bytes = MemoryTracker.copy(bytes, 0, (int) Math.min(n, read + more));
+      if (in.readNBytes(bytes, read, bytes.length - read) < bytes.length - read) {
+        throw TableException.format("the data end too early");
+      }
     }
     return bytes;
   }
@@ -59,7 +69,7 @@ public final class ByteReader {
 
   public int[] ints(int n) throws IOException {
     ByteBuffer from = buffer(4L * n);
-    int[] values = new int[n];
+    int[] values = MemoryTracker.allocate(4L * n, () -> new int[n]);
     from.asIntBuffer().get(values);
     return values;
   }

@@ -9,7 +9,6 @@ import io.hydrion.table.data.StringTable;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,33 +16,37 @@ import org.jspecify.annotations.Nullable;
  * order without codes.
  *
  * @param codes each row's index in the pool, or empty if row {@code i} is string {@code i}
- * @param low the smallest and the largest string, or null when all rows are NULL
+ * @param low the index in the pool of the smallest string, or -1 when all rows are NULL
+ * @param high that of the largest
  */
 record StringSegment(
-    Type type,
-    int size,
-    StringPool pool,
-    Longs codes,
-    long[] nulls,
-    byte @Nullable [] low,
-    byte @Nullable [] high)
+    Type type, int size, StringPool pool, Longs codes, long[] nulls, int low, int high)
     implements Segment {
   static final Longs NO_CODES = new Longs.Plain(new long[0]);
 
   static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
     int n = from.size();
-    StringTable distinct = new StringTable(MemoryTracker.unlimited());
     long[] codes = new long[n];
     // Unless it is required, a dictionary must save at least half of the strings.
-    boolean repeats = true;
+    StringPool dictionary = dictionary(from, nulls, needsDictionary ? n : n / 2 + 1, codes);
+    return dictionary == null
+        ? of(from.type(), exact(from).trimmed(), NO_CODES, nulls, n)
+        : of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+  }
+
+  /** The distinct strings, with each row's code; null if there are too many. */
+  private static @Nullable StringPool dictionary(
+      Vector from, long[] nulls, int stringsMax, long[] codes) {
+    StringTable distinct = new StringTable(MemoryTracker.unlimited());
     long last = 0;
-    for (int i = 0; i < n && repeats; i++) {
+    for (int i = 0; i < codes.length; i++) {
       last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
       codes[i] = last;
-      repeats = needsDictionary || distinct.size() <= n / 2 + 1;
+      if (distinct.size() > stringsMax) {
+        return null;
+      }
     }
-    StringPool pool = repeats ? distinct.pool() : exact(from);
-    return of(from.type(), pool.trimmed(), repeats ? Longs.encode(codes, n) : NO_CODES, nulls, n);
+    return distinct.pool();
   }
 
   /** Computes the bounds of strings whose codes are known to be valid. */
@@ -59,14 +62,7 @@ record StringSegment(
         highest = highest < 0 || pool.compare(i, pool, highest) > 0 ? i : highest;
       }
     }
-    return new StringSegment(
-        type,
-        size,
-        pool,
-        codes,
-        nulls,
-        lowest < 0 ? null : pool.get(lowest),
-        highest < 0 ? null : pool.get(highest));
+    return new StringSegment(type, size, pool, codes, nulls, lowest, highest);
   }
 
   /** The strings of all rows, stored contiguously. */
@@ -123,20 +119,13 @@ record StringSegment(
 
   @Override
   public boolean mayMatch(Comparison comparison, Object value) {
-    if (low == null || high == null) {
-      return false;
-    }
-    byte[] wanted = (byte[]) value;
-    return comparison.mayHold(
-        Arrays.compareUnsigned(low, wanted), Arrays.compareUnsigned(high, wanted));
+    StringPool wanted = StringPool.of((byte[]) value);
+    return low >= 0
+        && comparison.mayHold(pool.compare(low, wanted, 0), pool.compare(high, wanted, 0));
   }
 
   @Override
   public long memoryBytes() {
-    return pool.memoryBytes()
-        + codes.memoryBytes()
-        + 8L * nulls.length
-        + (low == null ? 0 : low.length)
-        + (high == null ? 0 : high.length);
+    return pool.memoryBytes() + codes.memoryBytes() + 8L * nulls.length;
   }
 }

@@ -1,6 +1,7 @@
 package io.hydrion.table.expression;
 
 import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
@@ -15,6 +16,9 @@ import java.util.Locale;
 final class TextCall extends Evaluator {
   /** The longest text that a function may make. */
   private static final int LENGTH_MAX = 64 << 20;
+
+  /** Two strings of two bytes a character, and up to three bytes a character to encode one. */
+  private static final long CASE_COPIES = 8;
 
   private final Function function;
   private final List<Evaluator> arguments;
@@ -72,15 +76,16 @@ final class TextCall extends Evaluator {
       }
       case REPLACE -> replace(a, off, len, text(values[1], row), text(values[2], row), to);
       default -> {
-        String text = new String(a, off, len, StandardCharsets.UTF_8);
-        byte[] changed =
-            Bytes.utf8(
-                function == Function.LOWER
-                    ? text.toLowerCase(Locale.ROOT)
-                    : text.toUpperCase(Locale.ROOT));
+        byte[] changed = MemoryTracker.allocate(CASE_COPIES * len, () -> changeCase(a, off, len));
         to.append(changed, 0, changed.length);
       }
     }
+  }
+
+  private byte[] changeCase(byte[] a, int off, int len) {
+    String text = new String(a, off, len, StandardCharsets.UTF_8);
+    return Bytes.utf8(
+        function == Function.LOWER ? text.toLowerCase(Locale.ROOT) : text.toUpperCase(Locale.ROOT));
   }
 
   private static byte[] text(Vector values, int row) {
@@ -105,7 +110,7 @@ final class TextCall extends Evaluator {
       length += value.isNull(row) ? 0 : value.pool().length(value.entry(row));
     }
     check(length);
-    byte[] all = new byte[(int) length];
+    byte[] all = MemoryTracker.newBytes((int) length);
     int at = 0;
     for (Vector value : values) {
       if (!value.isNull(row)) {
@@ -131,7 +136,7 @@ final class TextCall extends Evaluator {
     }
     long length = len + (long) hits * (by.length - wanted.length);
     check(length);
-    byte[] all = new byte[(int) length];
+    byte[] all = MemoryTracker.newBytes((int) length);
     int from = off;
     int written = 0;
     for (int i = 0; i < hits; i++) {

@@ -2,6 +2,7 @@ package io.hydrion.table.format;
 
 import com.google.flatbuffers.FlatBufferBuilder;
 import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
@@ -172,7 +173,7 @@ public final class ArrowWriter {
       throw new TableException(
           TableException.Reason.MEMORY, "%d rows have more than 2 GiB of text", BATCH_ROWS);
     }
-    return ByteBuffer.allocate((int) bytes).order(ByteOrder.LITTLE_ENDIAN);
+    return ByteBuffer.wrap(MemoryTracker.newBytes((int) bytes)).order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** Adds the validity bitmap, which is empty if no value is NULL. */

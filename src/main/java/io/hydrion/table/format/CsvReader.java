@@ -133,7 +133,7 @@ public final class CsvReader {
     start = open;
     length = at - open;
     if (doubled > 0) {
-      field = new byte[length - doubled];
+      field = MemoryTracker.newBytes(length - doubled);
       int to = 0;
       for (int i = open; i < at; i++) {
         field[to++] = text[i];

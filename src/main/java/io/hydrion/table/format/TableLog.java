@@ -52,6 +52,8 @@ public final class TableLog {
 
   private static final int BUFFER = 1024;
 
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - 64;
+
   private TableLog() {}
 
   /**
@@ -94,16 +96,23 @@ public final class TableLog {
     @Override
     public synchronized void write(byte[] a, int off, int len) {
       if (len > buf.length - count) {
-        MemoryTracker.requireHeap(Math.max(2L * buf.length, (long) count + len));
+        int needed = checkLength((long) count + len);
+        buf = MemoryTracker.copy(buf, 0, Math.clamp(buf.length * 3L / 2, needed, LENGTH_MAX));
       }
       super.write(a, off, len);
     }
 
     @Override
     public synchronized byte[] toByteArray() {
-      MemoryTracker.requireHeap(count);
-      return super.toByteArray();
+      return MemoryTracker.copy(buf, 0, count);
     }
+  }
+
+  private static int checkLength(long length) {
+    if (length > LENGTH_MAX) {
+      throw TableException.invalid("the rows are too large for a table");
+    }
+    return (int) length;
   }
 
   private static byte[] part(Body body) {
@@ -177,13 +186,12 @@ public final class TableLog {
 
   /** Builds a part that inserts rows, one row group at a time, and keeps only the encoded form. */
   public static final class Insertion {
-    private static final int LENGTH_MAX = Integer.MAX_VALUE - 64;
 
     private final Query query;
     private final List<byte[]> groups = new ArrayList<>();
     private final ByteArrayOutputStream bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
-    private long length = 3 * Integer.BYTES;
+    private int length = 3 * Integer.BYTES;
     private long rows;
 
     /** The query limits time and memory. */
@@ -206,10 +214,7 @@ public final class TableLog {
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
-      length += bytes.size();
-      if (length > LENGTH_MAX) {
-        throw TableException.invalid("the rows are too large for a table");
-      }
+      length = checkLength((long) length + bytes.size());
       query.memory().take(2L * bytes.size()); // finish() copies them
       groups.add(bytes.toByteArray());
       rows += group.size();
@@ -221,8 +226,7 @@ public final class TableLog {
 
     /** The part. */
     public byte[] finish() {
-      MemoryTracker.requireHeap(length);
-      byte[] part = new byte[(int) length];
+      byte[] part = MemoryTracker.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
@@ -351,7 +355,6 @@ public final class TableLog {
    * @throws TableException if it is invalid
    */
   public static Part decode(byte[] bytes, Schema schema, long rows) {
-    MemoryTracker.requireHeap(bytes.length);
     ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
     try {
       int kind = in.readInt();

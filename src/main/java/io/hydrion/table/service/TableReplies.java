@@ -4,6 +4,7 @@ import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
@@ -124,7 +125,11 @@ final class TableReplies {
           out.real(value);
         }
       }
-      case DECIMAL, DATE, TIMESTAMP, TEXT, BYTES -> out.bulk(ValueText.format(column, row));
+      case DECIMAL, DATE, TIMESTAMP -> out.bulk(ValueText.format(column, row));
+      case TEXT, BYTES -> {
+        StringPool pool = column.pool();
+        out.bulk(pool.bytes(), pool.start(column.entry(row)), pool.length(column.entry(row)));
+      }
     }
   }
 }

@@ -8,7 +8,9 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.format.LegacyTables;
 import io.hydrion.table.format.TableCodec;
@@ -17,7 +19,6 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -137,12 +138,23 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
               group.read(column, from, Math.min(Scratch.ROWS, group.size() - from), scratch);
           for (int i = 0; i < values.size(); i++) {
             if (!group.isDeleted(from + i)) {
-              out.write(Bytes.of(Arrays.deepToString(new @Nullable Object[] {values.get(i)})));
+              digest(values, i, out);
             }
           }
           scratch.release(mark);
         }
       }
+    }
+  }
+
+  private static void digest(Vector values, int row, OutputStream out) throws IOException {
+    if (values.isNull(row) || values.type().storage() != Type.Storage.BYTES) {
+      out.write(Bytes.of("[" + values.get(row) + "]"));
+    } else {
+      StringPool pool = values.pool();
+      int entry = values.entry(row);
+      out.write(Bytes.of(pool.length(entry) + ":"));
+      out.write(pool.bytes(), pool.start(entry), pool.length(entry));
     }
   }
 }
