@@ -41,6 +41,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SortingParams;
@@ -619,6 +620,44 @@ class FullCacheTest {
       }
     }
     assertThat(loaded).isPositive();
+  }
+
+  /** Somewhere on the way, there is room for one copy of the value but not for two. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "HSCAN h 0",
+        "HPERSIST h FIELDS 1 f",
+        "EVAL_RO return#redis.call('hget','h','f') 0"
+      })
+  void copiesOfALargeValue_whileTheHeapFills_areMadeOrRefused(String command) throws IOException {
+    start(true, "--maxmemory 100%");
+    client.hset(Bytes.of("h"), Bytes.of("f"), value(1, 50 * MB));
+    String[] arguments = words(command).stream().skip(1).toArray(String[]::new);
+    do {
+      try {
+        client.hexpire("h", 1000, "f");
+        client.sendCommand(() -> Bytes.of(words(command).getFirst()), arguments);
+      } catch (JedisDataException e) {
+        assertThat(e).hasMessageMatching("OOM.*|.*memory.*");
+      } catch (JedisConnectionException e) { // a reply that has no room closes its client
+        reconnect();
+      }
+    } while (write(10 * MB, 50_000) == 0);
+    assertThat(client.hstrlen("h", "f")).isEqualTo(50 * MB);
+  }
+
+  @Test
+  void fieldTooLongToBeCopiedInAFullHeap_getsNoExpiry() throws IOException {
+    start(true, "--maxmemory 100%");
+    String field = "f".repeat(44 * MB);
+    assertThatThrownBy(
+            () ->
+                client.sendCommand(
+                    () -> Bytes.of("HSETEX"), "h", "EX", "9", "FIELDS", "1", field, "v"))
+        .hasMessageStartingWith("OOM");
+    client.hset("h", field, "v");
+    assertThatThrownBy(() -> client.hexpire("h", 9, field)).hasMessageStartingWith("OOM");
   }
 
   @Test

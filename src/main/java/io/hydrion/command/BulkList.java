@@ -15,8 +15,8 @@ public final class BulkList {
   private static final int FIRST_PAGE_BYTES = 512;
   private static final int PAGE_BYTES_MAX = 128 * 1024;
 
-  /** The maximum overhead of a string: its length, at most ten digits, and five more bytes. */
-  private static final int FRAME_BYTES = 15;
+  /** What surrounds a string besides the digits of its length. */
+  private static final int FRAME_BYTES = 5;
 
   /** The error when the list is full. */
   public static final String TOO_LARGE = "ERR the reply is too large for the memory that is left";
@@ -46,8 +46,10 @@ public final class BulkList {
     if (full) {
       return;
     }
-    if (page.length - length < len + FRAME_BYTES) {
-      nextPage(len + FRAME_BYTES);
+    int framed = len + FRAME_BYTES + Bytes.decimalLength(len);
+    if (page.length - length
+        < framed) { // a page for one long string fits exactly, and is not copied
+      nextPage(framed);
     }
     if (full) {
       return;
@@ -69,11 +71,9 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    if (size >= PAGE_BYTES_MAX && !Heap.hasRoomFor(size)) {
-      full = true;
-      return;
-    }
-    page = new byte[size];
+    byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size);
+    full = next == null;
+    page = next == null ? Bytes.EMPTY : next;
   }
 
   private void closePage() {

@@ -495,7 +495,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void fieldExpires(byte[] a, int off, int len) {
-    if (flags.notifiesFields()) {
+    if (flags.notifiesFields() && hasRoomForEvent(len)) {
       expiredNames.add(Bytes.copy(a, off, len));
     }
     worker.effects().deletedField(index, Objects.requireNonNull(hash).entry(), a, off, len);

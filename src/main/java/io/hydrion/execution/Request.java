@@ -21,6 +21,7 @@ import io.hydrion.session.Transaction;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.time.Clock;
 import io.hydrion.util.ByteKey;
@@ -444,6 +445,13 @@ public final class Request implements Arguments {
     return length <= SlabAllocator.SMALL_MAX || Heap.hasRoomFor(NAME_COPIES * length);
   }
 
+  /** Refuses a field that is too long to be copied when it expires, even in a full heap. */
+  public void requireRoomForExpiry(int field) {
+    if (!isReplaying()) {
+      requireRoomForName(length(field));
+    }
+  }
+
   private static void requireRoomForName(long length) {
     if (!hasRoomForName(length)) {
       throw new StoreFullException("no room for copies of a long name");
@@ -671,14 +679,7 @@ public final class Request implements Arguments {
   }
 
   public byte[] copy(int i) {
-    if (length(i) <= SlabAllocator.SMALL_MAX) {
-      return Bytes.copy(bytes, offset(i), length(i));
-    }
-    byte[] copy = Heap.tryAllocate(length(i), true, () -> Bytes.copy(bytes, offset(i), length(i)));
-    if (copy == null) {
-      throw StoreFullException.beforeChanges(length(i));
-    }
-    return copy;
+    return Copies.of(bytes, offset(i), length(i));
   }
 
   /** Whether an argument is a signed 64-bit integer in canonical decimal form. */

@@ -1,6 +1,7 @@
 package io.hydrion.lua;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -118,6 +119,12 @@ public final class LuaState {
   /** Creates a string and charges it to the program. The bytes must not change any more. */
   public LuaString newString(byte[] bytes) {
     return charged(LuaString.of(bytes), bytes.length + 32L);
+  }
+
+  /** A string of a copy of the bytes from one index up to another. */
+  public LuaString newString(byte[] bytes, int from, int to) {
+    reserve(to - from);
+    return newString(Arrays.copyOfRange(bytes, from, to));
   }
 
   /**

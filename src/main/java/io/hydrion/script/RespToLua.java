@@ -77,7 +77,7 @@ final class RespToLua {
   }
 
   private LuaString text(int from, int to) {
-    return lua.newString(Bytes.copy(bytes, from, to - from));
+    return lua.newString(bytes, from, to);
   }
 
   private LuaTable field(LuaString name, Object value) {

@@ -16,6 +16,8 @@ import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.Deque;
@@ -88,6 +90,8 @@ public final class Scripts {
       script = find(arguments, isSha);
     } catch (InvalidScriptException e) {
       return base & ~CommandFlags.UNDECLARED_KEYS; // reported when the command runs
+    } catch (StoreFullException e) {
+      script = null;
     }
     if (script == null) {
       return base | CommandFlags.LONG; // it may be loaded by then
@@ -114,7 +118,7 @@ public final class Scripts {
   private @Nullable Script find(Arguments arguments, boolean isSha) throws InvalidScriptException {
     if (!isSha) {
       return cache.get(
-          Bytes.copy(arguments.bytes(), arguments.offset(1), arguments.length(1)), false);
+          Copies.of(arguments.bytes(), arguments.offset(1), arguments.length(1)), false);
     }
     return arguments.length(1) == SHA_LENGTH
         ? cache.find(Bytes.string(arguments.bytes(), arguments.offset(1), SHA_LENGTH))

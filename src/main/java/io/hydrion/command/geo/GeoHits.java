@@ -1,6 +1,7 @@
 package io.hydrion.command.geo;
 
 import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.zset.ScoredSource;
 import io.hydrion.util.Bytes;
@@ -99,7 +100,7 @@ final class GeoHits {
       throw new StoreFullException("the members that were found have more than 2 GiB");
     }
     reserve(size);
-    members = Arrays.copyOf(members, (int) size);
+    members = Copies.of(members, 0, (int) size);
   }
 
   private void grow() {

@@ -287,6 +287,7 @@ public final class HashExpiryCommands {
       nameDeleted(request, i);
       return DELETED;
     }
+    request.requireRoomForExpiry(i);
     hash.setExpiry(request.bytes(), request.offset(i), request.length(i), at);
     return DONE;
   }
@@ -432,6 +433,9 @@ public final class HashExpiryCommands {
   private static void setAndExpire(Request request, RespWriter out) {
     FieldOptions.OfSet options = new FieldOptions.OfSet();
     options.read(request);
+    for (int i = options.first; i < request.argc(); i += 2) {
+      request.requireRoomForExpiry(i);
+    }
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
     Database.require(entry, ValueType.HASH);

@@ -1,6 +1,7 @@
 package io.hydrion.command.key;
 
 import io.hydrion.command.MemoryCheck;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
@@ -29,7 +30,7 @@ final class StringList {
         throw new StoreFullException("the strings have more than 2 GiB");
       }
       MemoryCheck.forGrowing(grown);
-      bytes = Arrays.copyOf(bytes, (int) grown);
+      bytes = Copies.of(bytes, 0, (int) grown);
     }
     System.arraycopy(a, off, bytes, used, len);
     put(used, len);

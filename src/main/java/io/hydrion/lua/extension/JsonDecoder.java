@@ -334,7 +334,7 @@ final class JsonDecoder {
   private LuaString string(int from, int end) {
     int length = end - from;
     if (length == 0 || length > SHORT) {
-      return state.newString(Arrays.copyOfRange(text, from, end));
+      return state.newString(text, from, end);
     }
     @Nullable LuaString[] latest = settings.latest;
     int slot = (length * 31 + text[from]) * 31 + text[end - 1] & latest.length - 1;
@@ -344,7 +344,7 @@ final class JsonDecoder {
         && Arrays.equals(known.bytes(), 0, length, text, from, end)) {
       return known;
     }
-    LuaString made = state.newString(Arrays.copyOfRange(text, from, end));
+    LuaString made = state.newString(text, from, end);
     latest[slot] = made;
     return made;
   }

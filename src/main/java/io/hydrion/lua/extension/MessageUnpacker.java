@@ -6,7 +6,6 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.stdlib.NativeStack;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -105,7 +104,7 @@ final class MessageUnpacker {
     need(length);
     int from = at;
     at += (int) length;
-    return state.newString(Arrays.copyOfRange(input, from, at));
+    return state.newString(input, from, at);
   }
 
   private @Nullable Object readArray(long length) {

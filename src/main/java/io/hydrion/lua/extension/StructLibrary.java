@@ -109,7 +109,7 @@ public final class StructLibrary {
             size = takeLength(results);
             check(data, at, size);
           }
-          results.add(state.newString(Arrays.copyOfRange(data, from, from + size)));
+          results.add(state.newString(data, from, from + size));
         }
         case 's' -> {
           int end = from;
@@ -119,7 +119,7 @@ public final class StructLibrary {
           if (end == data.length) {
             throw new LuaError("unfinished string in data");
           }
-          results.add(state.newString(Arrays.copyOfRange(data, from, end)));
+          results.add(state.newString(data, from, end));
           size = end + 1 - from;
         }
         default -> format.control();

@@ -116,12 +116,12 @@ final class PatternMatcher {
   Object capture(int index) {
     check(index);
     if (captures == 0) {
-      return state.newString(Arrays.copyOfRange(text, start, end));
+      return state.newString(text, start, end);
     } else if (lengths[index] == POSITION) {
       return starts[index] + 1.0;
     }
     int from = starts[index];
-    return state.newString(Arrays.copyOfRange(text, from, from + lengths[index]));
+    return state.newString(text, from, from + lengths[index]);
   }
 
   /** Appends what {@link #capture} returns. */

@@ -7,7 +7,6 @@ import io.hydrion.lua.LuaFunction;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
-import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -90,7 +89,7 @@ public final class StringLibrary {
       if (from > to) {
         return LuaString.EMPTY;
       }
-      return state.newString(Bytes.copy(s.bytes(), from - 1, to - from + 1));
+      return state.newString(s.bytes(), from - 1, to);
     }
   }
 

@@ -7,6 +7,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.CellMap;
 import io.hydrion.store.index.HashTable;
@@ -282,7 +283,7 @@ public final class HashValue extends CellMap {
     assert found;
     long old = expireAt();
     if (old == Partition.NEVER || at == Partition.NEVER) {
-      byte[] value = Bytes.copy(bytes(), valueOffset(), valueLength());
+      byte[] value = Copies.of(bytes(), valueOffset(), valueLength());
       put(field, off, len, value, 0, value.length, at);
     } else {
       Bytes.putLong(payloadBytes(), payloadOffset() + Varint.size(head()), at);

@@ -1,14 +1,15 @@
-package io.hydrion.table.service;
+package io.hydrion.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.memory.Heap;
 import io.hydrion.testing.CommandTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordedEvent;
 import jdk.jfr.consumer.RecordingFile;
@@ -16,14 +17,33 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Large values in tables. An allocation that does not ask the heap ends a full server only now and
- * then, so the flight recorder looks for such allocations instead.
+ * A large allocation that does not ask the heap ends a full server only now and then, so the flight
+ * recorder looks for such allocations instead.
  */
-class LargeValuesTest extends CommandTest {
+class LargeAllocationsTest extends CommandTest {
   private static final int LARGE = 3 << 20;
 
-  /** They have asked for room for all of their copies before. */
-  private static final Set<String> CHECKED_BEFORE = Set.of("Request.utf8", "Expressions.literal");
+  /** Classes and methods that ask for room before, for all of the copies that they make. */
+  private static final Pattern ASKED_BEFORE =
+      Pattern.compile(
+          "\\.(Request\\.utf8|Expressions\\.literal|Entry\\.copyKey|KeyspaceNotifier\\.join)$"
+              + "|^io\\.hydrion\\.(lua|event)\\.|\\.CommandCaller\\.reserve$");
+
+  /** An {@code @} stands for a large string. */
+  private static final String COMMANDS =
+      """
+      SET s @; APPEND s @; GETRANGE s 0 -1; SETRANGE s 1 @; GETEX s EX 999; SET s @ GET; MSET t @ u @
+      COPY s v; RENAME v w; MOVE w 1; BITOP XOR d s t; DUMP s; GETDEL s; PFADD p @; SET @ 1; KEYS *; DEL @
+      HSET h @ @; HGETALL h; HRANDFIELD h -2 WITHVALUES; HSCAN h 0; HEXPIRE h 999 FIELDS 1 @
+      HPERSIST h FIELDS 1 @; DUMP h; COPY h h2; HGETDEL h FIELDS 1 @
+      RPUSH l @ @; LMOVE l l2 LEFT RIGHT; LINSERT l BEFORE @ @; LSET l 0 @; SORT l ALPHA STORE l3; LPOP l 2
+      SADD a @; SUNION a b; SINTERSTORE c a a; SRANDMEMBER a -2; SSCAN a 0; SMOVE a b @; SPOP b; SPOP c 1
+      ZADD z 1 @; ZUNION 1 z; ZINTERSTORE y 2 z z; ZRANGESTORE y z 0 -1; ZSCAN z 0; ZPOPMIN z
+      GEOADD g 1 1 @; GEOSEARCH g FROMLONLAT 1 1 BYRADIUS 9 km; ARSET r 0 @; ARGET r 0
+      XADD x * @ @; XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >; XINFO STREAM x FULL; COPY x x2
+      EVAL redis.call('set','k',ARGV[1])return(redis.call('get','k')) 0 @; ECHO @; PUBLISH c @
+      EVENT.APPEND e @; EVENT.READ e; MULTI; SET m @; GET m; EXEC; DEBUG DIGEST; DEBUG RELOAD
+      """;
 
   private static final List<String> QUERIES =
       List.of(
@@ -40,17 +60,35 @@ class LargeValuesTest extends CommandTest {
 
   @Override
   protected String[] directives() {
-    return new String[] {"dir " + directory, "appendonly yes", "appendfsync no"};
+    return new String[] {
+      "dir " + directory, "appendonly yes", "appendfsync no", "notify-keyspace-events KEA"
+    };
   }
 
   @Test
-  void everyLargeAllocation_asksTheHeap() throws IOException {
+  void commands_askTheHeap() throws IOException {
+    assertThatAllAsk(
+        () -> {
+          String large = "a".repeat(LARGE);
+          for (String command : COMMANDS.split("; |\n", 0)) {
+            Stream<String> words = Stream.of(command.split(" ", 0));
+            succeed(words.map(word -> word.equals("@") ? large : word).toArray(String[]::new));
+          }
+        });
+  }
+
+  @Test
+  void tables_askTheHeap() throws IOException {
+    assertThatAllAsk(this::useTables);
+  }
+
+  private void assertThatAllAsk(Runnable use) throws IOException {
     Path file = directory.resolve("allocations.jfr");
     try (Recording recording = new Recording()) {
       recording.enable("jdk.ObjectAllocationOutsideTLAB").withStackTrace();
       recording.enable("jdk.ObjectAllocationInNewTLAB").withStackTrace();
       recording.start();
-      useLargeValues();
+      use.run();
       recording.dump(file);
     }
 
@@ -58,10 +96,11 @@ class LargeValuesTest extends CommandTest {
     Set<String> unchecked = new TreeSet<>();
     for (RecordedEvent event : RecordingFile.readAllEvents(file)) {
       List<String> stack = event.getLong("allocationSize") < LARGE ? List.of() : stack(event);
-      if (stack.stream().anyMatch(frame -> frame.startsWith("io.hydrion.table."))
+      if (!stack.isEmpty()
           && stack.stream().noneMatch(frame -> frame.startsWith(getClass().getName()))
-          && CHECKED_BEFORE.stream().noneMatch(stack.getFirst()::endsWith)) {
-        boolean asks = stack.stream().anyMatch(frame -> frame.startsWith(Heap.class.getName()));
+          && !ASKED_BEFORE.matcher(stack.getFirst()).find()) {
+        boolean asks =
+            stack.stream().anyMatch(frame -> frame.startsWith(Heap.class.getName() + "."));
         (asks ? checked : unchecked).add(String.join(" < ", stack.stream().limit(2).toList()));
       }
     }
@@ -77,7 +116,7 @@ class LargeValuesTest extends CommandTest {
         .toList();
   }
 
-  private void useLargeValues() {
+  private void useTables() {
     String large = "a".repeat(LARGE);
     succeed("TABLE.CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
     succeed("TABLE.LOAD", "t", "FORMAT", "CSV", "id,s\n1,\"\"\"" + large + "\"\n2,b" + large);
