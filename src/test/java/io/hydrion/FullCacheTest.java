@@ -660,6 +660,30 @@ class FullCacheTest {
     assertThatThrownBy(() -> client.hexpire("h", 9, field)).hasMessageStartingWith("OOM");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void manyLongNames_thatExpireTogether_areNotCopiedAllAtOnce(boolean areFields)
+      throws IOException {
+    start(true, "--maxmemory 100% --enable-debug-command yes --notify-keyspace-events KEAS");
+    client.sendCommand(() -> Bytes.of("DEBUG"), "SET-ACTIVE-EXPIRE", "0");
+    String rest = "k".repeat(900_000);
+    for (int i = 0; i < 150; i++) {
+      if (areFields) {
+        client.hset("h", i + rest, "v");
+      } else {
+        client.psetex("{t}" + i + rest, 1, "v");
+      }
+    }
+    long at = System.currentTimeMillis() + 5000;
+    for (int i = 0; areFields && i < 150; i++) {
+      client.hpexpireAt("h", at, i + rest);
+    }
+    write(100 * MB, 50_000);
+    client.sendCommand(() -> Bytes.of("SCAN"), "0", "MATCH", "{t}*", "COUNT", "9999");
+    client.sendCommand(() -> Bytes.of("DEBUG"), "SET-ACTIVE-EXPIRE", "1");
+    await().atMost(TIMEOUT).until(() -> client.dbSize() <= keys && !client.exists("h"));
+  }
+
   @Test
   void indexOfManyNewStreams_displacesFewKeys() throws IOException {
     start(true, "--maxmemory 10mb --maxmemory-policy allkeys-lru --events-durability async");

@@ -50,6 +50,9 @@ import org.jspecify.annotations.Nullable;
  * clients. Belongs to a worker; the locks of the keys' shards are held.
  */
 public final class Database implements AggregateValue.Owner {
+  private static final long NO_ROOM = -1;
+  private static final int NAME_OVERHEAD = 24;
+
   private static final Logger LOG = LogManager.getLogger(Database.class);
 
   private static final int LAZILY_FREED_MIN = 64;
@@ -78,6 +81,9 @@ public final class Database implements AggregateValue.Owner {
   private final List<byte[]> expiredNames = new ArrayList<>();
 
   private final List<byte[]> changedNames = new ArrayList<>();
+
+  /** What {@link #expiredNames} take, or {@link #NO_ROOM} once they have been dropped. */
+  private long expiredNameBytes;
 
   Database(Request request, Worker worker) {
     this.request = request;
@@ -483,7 +489,8 @@ public final class Database implements AggregateValue.Owner {
   /** As {@link #set}, for a hash. */
   public HashValue hash(Entry entry) {
     require(entry, ValueType.HASH);
-    if (!expiredNames.isEmpty() || !changedNames.isEmpty()) {
+    if (expiredNameBytes != 0 || !changedNames.isEmpty()) {
+      expiredNameBytes = 0;
       expiredNames.clear();
       changedNames.clear();
     }
@@ -495,8 +502,14 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void fieldExpires(byte[] a, int off, int len) {
-    if (flags.notifiesFields() && hasRoomForEvent(len)) {
-      expiredNames.add(Bytes.copy(a, off, len));
+    if (flags.notifiesFields() && expiredNameBytes != NO_ROOM) {
+      expiredNameBytes += len + NAME_OVERHEAD;
+      if (hasRoomForEvent(expiredNameBytes)) {
+        expiredNames.add(Bytes.copy(a, off, len));
+      } else {
+        expiredNameBytes = NO_ROOM;
+        expiredNames.clear();
+      }
     }
     worker.effects().deletedField(index, Objects.requireNonNull(hash).entry(), a, off, len);
   }

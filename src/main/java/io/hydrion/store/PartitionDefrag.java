@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.DefragStep;
@@ -108,7 +109,7 @@ final class PartitionDefrag {
     }
     Arena blocks = partition.arenaOf(entry);
     if (blocks != partition.arena()) {
-      if (blocks.isFragmented(effort)) {
+      if (blocks.isFragmented(effort) && Heap.hasRoomFor(entry.keyLength())) {
         largeKeys.add(entry.copyKey());
       }
     } else if (evacuatesShared) {

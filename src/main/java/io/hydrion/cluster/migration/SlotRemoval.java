@@ -8,9 +8,8 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import java.util.ArrayList;
+import io.hydrion.util.NameBatch;
 import java.util.BitSet;
-import java.util.List;
 import java.util.function.IntPredicate;
 
 /**
@@ -47,7 +46,7 @@ public final class SlotRemoval {
   /** Returns the cursor for the next step, which must not search the emptied buckets again. */
   private long removeSome(int database, int slot, long cursor) {
     Shard shard = keyspace.shardOfSlot(slot);
-    List<byte[]> keys = new ArrayList<>();
+    NameBatch keys = new NameBatch();
     worker.readClock();
     executor.begin(worker, shard.index());
     try {
@@ -57,8 +56,14 @@ public final class SlotRemoval {
       }
       Entry entry = new Entry();
       do {
-        cursor = partition.scan(slot, cursor, entry, found -> keys.add(found.copyKey()));
-      } while (cursor != 0 && keys.size() < KEYS_PER_STEP);
+        long next =
+            partition.scan(
+                slot,
+                cursor,
+                entry,
+                key -> keys.add(key.keyBytes(), key.keyOffset(), key.keyLength()));
+        cursor = keys.hasOverflowed() ? cursor : next;
+      } while (cursor != 0 && keys.size() < KEYS_PER_STEP && !keys.hasOverflowed());
       Database db = worker.request().db();
       db.select(database);
       for (byte[] key : keys) {

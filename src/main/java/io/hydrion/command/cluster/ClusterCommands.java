@@ -10,6 +10,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.command.BulkList;
 import io.hydrion.command.Offload;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
@@ -28,7 +29,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -420,7 +420,13 @@ public final class ClusterCommands {
     }
     int slot = (int) request.longAt(2);
     long most = request.longAt(3);
-    List<byte[]> keys = new ArrayList<>();
+    BulkList keys = new BulkList();
+    Partition.Visitor collect =
+        entry -> {
+          if (keys.count() < most) {
+            keys.add(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+          }
+        };
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());
     try {
@@ -428,16 +434,16 @@ public final class ClusterCommands {
       if (partition != null && most > 0) {
         long cursor = 0;
         do {
-          cursor =
-              partition.scan(slot, cursor, request.walker(), entry -> keys.add(entry.copyKey()));
-        } while (cursor != 0 && keys.size() < most);
+          cursor = partition.scan(slot, cursor, request.walker(), collect);
+        } while (cursor != 0 && keys.count() < most && !keys.isFull());
       }
     } finally {
       request.endStep(shard.index());
     }
-    int count = (int) Math.min(most, keys.size());
-    out.array(count);
-    keys.subList(0, count).forEach(out::bulk);
+    if (keys.isFull()) {
+      throw new CommandError(BulkList.TOO_LARGE);
+    }
+    keys.writeTo(out);
   }
 
   private static boolean isSlot(long number) {

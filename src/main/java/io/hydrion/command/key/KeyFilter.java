@@ -14,6 +14,11 @@ import java.util.Locale;
 
 /** Selects the keys of a scan that match a pattern, have a type and have not expired. */
 final class KeyFilter implements Partition.Visitor {
+  /** Names are copied to be removed, logged and announced. Active expiry finds the others. */
+  private static final int EXPIRED_BYTES_MAX = 1 << 20;
+
+  private static final int KEY_OVERHEAD = 24;
+
   private final Database db;
   private final Keyspace keyspace;
   private final boolean removesExpired;
@@ -26,6 +31,7 @@ final class KeyFilter implements Partition.Visitor {
   private int firstSlot;
   private int lastSlot = Slots.COUNT - 1;
   private long visited;
+  private long expiredBytes;
   private long keysMax = Long.MAX_VALUE;
 
   /**
@@ -91,7 +97,8 @@ final class KeyFilter implements Partition.Visitor {
       return;
     }
     if (db.isExpired(entry)) {
-      if (removesExpired) {
+      expiredBytes += entry.keyLength() + KEY_OVERHEAD;
+      if (removesExpired && expiredBytes <= EXPIRED_BYTES_MAX) {
         expired.add(entry.copyKey());
       }
     } else if (!isFull() && (!hasType || type.equals(entry.typeName()))) {

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.snapshot;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.BeforeImage;
@@ -40,6 +41,9 @@ final class LargeRecords {
 
   /** Strings are encoded when they change once this much, or a sixteenth of the data, is copied. */
   private static final int STRING_COPIES_MAX = 16 << 20;
+
+  /** Copies of such names take little beside their values. */
+  private static final int SHORT_NAME_MAX = 16 << 10;
 
   /** A record that has been skipped. */
   private record DeferredKey(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
@@ -85,6 +89,10 @@ final class LargeRecords {
    */
   boolean take(int database, Shard shard, Partition partition, Entry of) {
     if (snapshot.isWalker() && !isLast) {
+      if (of.keyLength() > SHORT_NAME_MAX && !Heap.hasReserveFor(of.keyLength())) {
+        snapshot.fail(new StoreFullException("no room on the heap for the names of large values"));
+        return true;
+      }
       left.add(new DeferredKey(shard, partition, of.copyKey(), of.slot(), of.hash()));
       return false;
     }

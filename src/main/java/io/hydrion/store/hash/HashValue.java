@@ -12,6 +12,7 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.CellMap;
 import io.hydrion.store.index.HashTable;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.NameBatch;
 import io.hydrion.util.Varint;
 import java.util.ArrayList;
 import java.util.List;
@@ -401,17 +402,18 @@ public final class HashValue extends CellMap {
     if (cursor == 0) {
       overflow.putLong(SOONEST, Partition.NEVER);
     }
-    List<byte[]> due = new ArrayList<>();
+    NameBatch due = new NameBatch();
     do {
       due.clear();
-      cursor = scan(cursor, 1, (a, f, fl, v, vl, at) -> collectIfDue(a, f, fl, at, due));
+      long next = scan(cursor, 1, (a, f, fl, v, vl, at) -> collectIfDue(a, f, fl, at, due));
+      cursor = due.hasOverflowed() ? cursor : next;
       overflow.putLong(CURSOR, cursor);
       for (byte[] field : due) {
         reportExpired(field, 0, field.length);
         remove(field, 0, field.length);
       }
       expired += due.size();
-    } while (cursor != 0 && swept < most && keyEntry.hasFieldExpiry());
+    } while ((due.hasOverflowed() || (cursor != 0 && swept < most)) && keyEntry.hasFieldExpiry());
     if (cursor == 0 && keyEntry.hasFieldExpiry()) {
       setSweep(Math.max(overflow.getLong(SOONEST), now + size() / FIELDS_A_MILLI));
     }
@@ -427,10 +429,10 @@ public final class HashValue extends CellMap {
     return stays;
   }
 
-  private void collectIfDue(byte[] a, int field, int fieldLength, long at, List<byte[]> due) {
+  private void collectIfDue(byte[] a, int field, int fieldLength, long at, NameBatch due) {
     swept++;
     if (at <= now) {
-      due.add(Bytes.copy(a, field, fieldLength));
+      due.add(a, field, fieldLength);
     } else if (at < overflow.getLong(SOONEST)) {
       overflow.putLong(SOONEST, at);
     }

@@ -1,0 +1,50 @@
+package io.hydrion.util;
+
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+
+/**
+ * Copies of the names that a scan finds, to be acted on after it. Names may be long, so a batch is
+ * bounded by bytes: it takes a megabyte, or one longer name.
+ */
+public final class NameBatch implements Iterable<byte[]> {
+  private static final int BYTES_MAX = 1 << 20;
+
+  /** An array's header, and the reference to it. */
+  private static final int NAME_BYTES = 24;
+
+  private final List<byte[]> names = new ArrayList<>();
+  private long bytes;
+  private boolean overflowed;
+
+  /** Copies a name, unless there is no room for it. */
+  public void add(byte[] a, int off, int len) {
+    if (!names.isEmpty() && bytes + len > BYTES_MAX) {
+      overflowed = true;
+    } else {
+      names.add(Bytes.copy(a, off, len));
+      bytes += len + NAME_BYTES;
+    }
+  }
+
+  /** Whether a name has been left out. */
+  public boolean hasOverflowed() {
+    return overflowed;
+  }
+
+  public int size() {
+    return names.size();
+  }
+
+  public void clear() {
+    names.clear();
+    bytes = 0;
+    overflowed = false;
+  }
+
+  @Override
+  public Iterator<byte[]> iterator() {
+    return names.iterator();
+  }
+}
