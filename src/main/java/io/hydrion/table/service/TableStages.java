@@ -163,7 +163,7 @@ final class TableStages {
   boolean isShort(Map<String, Plan> tables) {
     return stages.size() <= SHORT_STAGES
         && request.byteCount() <= SHORT_BYTES
-        && (first == null || Sql.isShort(first.text, scans(tables)));
+        && (first == null || Sql.isShort(first.text, scans(tables), first.parameters));
   }
 
   private void next() {

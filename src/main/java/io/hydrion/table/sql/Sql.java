@@ -11,6 +11,7 @@ import io.hydrion.util.OptionalDependency;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
 public final class Sql {
@@ -60,12 +61,18 @@ public final class Sql {
     }
     Map<String, Scan> scans = new HashMap<>();
     tables.forEach(table -> scans.put(table.name(), table));
+    Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
+    Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
+    if (lookUp != null && shared != null) {
+      return shared.plan(scans, lookUp.parameters());
+    }
     return statement(key(text, tables), scans, check).plan(scans, parameters);
   }
 
   /** Whether a query was planned for the same tables before, as a few operations on one of them. */
-  public static boolean isShort(String text, List<Scan> tables) {
-    Statement known = STATEMENTS.getIfPresent(key(text, tables));
+  public static boolean isShort(String text, List<Scan> tables, List<String> parameters) {
+    Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
+    Statement known = STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables));
     return known != null && known.isShort();
   }
 
@@ -73,6 +80,18 @@ public final class Sql {
     Map<String, Schema> schemas = new HashMap<>();
     tables.forEach(table -> schemas.put(table.name(), table.schema()));
     return new Key(text, schemas);
+  }
+
+  /** Null if the statement is refused: the error should be about the text that the client wrote. */
+  private static @Nullable Statement tryPlan(Key key, Map<String, Scan> tables, Runnable check) {
+    try {
+      return statement(key, tables, check);
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.INVALID) {
+        throw e;
+      }
+      return null;
+    }
   }
 
   private static Statement statement(Key key, Map<String, Scan> tables, Runnable check) {
