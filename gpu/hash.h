@@ -35,16 +35,14 @@ __device__ inline i64 findKey(const i64* keys, i64 mask, u64 seed, i64 key) {
 }
 
 // The slot of a key, which is put into the table when it is new; -1 when there is no room.
-__device__ inline i64 claimKey(i64* keys, i64 mask, u64 seed, i64 key, bool& isNew) {
+__device__ inline i64 claimKey(i64* keys, i64 mask, u64 seed, i64 key) {
   i64 slot = (i64)hashOf(key, seed) & mask;
-  isNew = false;
   for (int i = 0; i < PROBES_MAX; i++) {
     i64 there = *(volatile i64*)&keys[slot];
     if (there == EMPTY) {
       there = (i64)atomicCAS((u64*)&keys[slot], (u64)EMPTY, (u64)key);
-      isNew = there == EMPTY;
     }
-    if (isNew || there == key) {
+    if (there == EMPTY || there == key) {
       return slot;
     }
     slot = (slot + 1) & mask;

@@ -48,7 +48,8 @@ enum Operation {
   LEAST,
   GREATEST,
   COUNT,
-  EMIT             // writes A and the number of the row
+  EMIT,            // writes A and the number of the row; with `arg` 1 that number and its place
+  STORE            // writes A as column `arg` of the row that has been emitted
 };
 
 struct Instruction {
@@ -62,11 +63,12 @@ enum JoinKind { INNER, LEFT, SEMI, ANTI };
 struct Join {
   const i64* keys;
   const i64* rows;  // of the build side, for each slot
+  const int* next;  // for each row another with its key, or -1; null when one match is enough
   i64 mask;
   i64 kind;
 };
 
-enum Failure { NONE, TABLE_FULL, KEY_REPEATED };
+enum Failure { NONE, TABLE_FULL };
 
 // The rows of a row group, whose numbers begin at `number`.
 struct RowGroup {
@@ -84,7 +86,7 @@ struct Query {
   const Column* table;     // for each row group its columns
   const Column* built;
   const Join* joins;
-  i64* cells;              // the results: `width` cells for each group of rows
+  i64* cells;              // the results: `width` cells for each group, or each emitted row
   i64 width;
   i64 slots;               // groups there is room for
   i64 few;                 // whether the rows of a warp are put together group by group
@@ -153,7 +155,9 @@ struct Run {
   Values stack[STACK_MAX];
   int depth = 0;
   int found[JOINS_MAX][ITEMS];
-  int group[ITEMS] = {};
+  int afterProbe[JOINS_MAX];  // the instruction that follows each probe
+  int probed = 0;             // how many joins the rows have passed
+  int group[ITEMS] = {};      // or the place of an emitted row
 
   __device__ Run(const Query& query, i64* cells) : query(query), cells(cells) {}
 
@@ -226,13 +230,32 @@ struct Run {
     alive &= join.kind == LEFT ? ALL : join.kind == ANTI ? ~hits : hits;
   }
 
+  // Moves on to the next matches of the last join that has some for this warp. Returns the
+  // instruction to go on with, or -1 when all matches are done.
+  __device__ int backtrack() {
+    for (; probed > 0; probed--) {
+      const int* next = query.joins[probed - 1].next;
+      if (next) {
+        int* rows = found[probed - 1];
+        alive = 0;
+        each([&](int i) {
+          rows[i] = rows[i] < 0 ? -1 : next[rows[i]];
+          alive |= (u32)(rows[i] >= 0) << i;
+        });
+        if (__any_sync(ALL, alive != 0)) {
+          return afterProbe[probed - 1];
+        }
+      }
+    }
+    return -1;
+  }
+
   __device__ void findGroups() {
     each([&](int i) {
       if (IS_SHARED || !query.keys) {
         group[i] = (int)a.of[i];
       } else if (isAlive(i)) {
-        bool isNew;
-        i64 slot = claimKey(query.keys, query.slots - 1, query.seed, a.of[i], isNew);
+        i64 slot = claimKey(query.keys, query.slots - 1, query.seed, a.of[i]);
         if (slot < 0) {
           *query.failure = TABLE_FULL;
           alive &= ~(1u << i);
@@ -285,7 +308,7 @@ struct Run {
     }
   }
 
-  __device__ void emit() {
+  __device__ void emit(bool isByPlace) {
     using Scan = cub::WarpScan<u32>;
     __shared__ Scan::TempStorage storage[BLOCK / WARP];
     u32 mine = (u32)__popc(alive);
@@ -300,17 +323,32 @@ struct Run {
     each([&](int i) {
       if (isAlive(i)) {
         if (at < query.room) {
-          query.emittedKeys[at] = a.of[i];
-          query.emittedRows[at] = number + (u32)(first + i * BLOCK);
+          u32 row = number + (u32)(first + i * BLOCK);
+          query.emittedKeys[at] = isByPlace ? row : a.of[i];
+          query.emittedRows[at] = isByPlace ? at : row;
+          group[i] = (int)at;
+        } else {
+          alive &= ~(1u << i);
         }
         at++;
       }
     });
   }
 
-  // Runs the program. Warps whose rows are all gone leave early.
-  __device__ void run() {
-    for (int at = 0; at < (int)query.instructions; at++) {
+  // The first cell of a row has a bit for each column that is NULL. No other thread has this row.
+  __device__ void store(int column) {
+    each([&](int i) {
+      if (isAlive(i)) {
+        i64* row = cells + (i64)group[i] * query.width;
+        row[0] |= (i64)(a.nulls >> i & 1) << column;
+        row[1 + column] = a.of[i];
+      }
+    });
+  }
+
+  // Runs the program from an instruction on. Warps whose rows are all gone leave early.
+  __device__ void run(int from) {
+    for (int at = from; at < (int)query.instructions; at++) {
       const Instruction& in = query.code[at];
       switch (in.operation) {
         case LOAD:
@@ -408,12 +446,19 @@ struct Run {
           break;
         case PROBE:
           probe(in.arg);
+          afterProbe[probed++] = at + 1;
           break;
         case GROUP:
           findGroups();
           break;
         case EMIT:
-          emit();
+          emit(in.arg);
+          if (query.room == 0) {  // the rows are only counted
+            return;
+          }
+          break;
+        case STORE:
+          store(in.arg);
           break;
         default:
           aggregate(in.operation, in.arg);
@@ -449,7 +494,9 @@ __device__ void runQuery(const Query& query) {
       bool is = row < rows.size && !(rows.deleted && (rows.deleted[row >> 6] >> (row & 63) & 1));
       run.alive |= (u32)is << i;
     });
-    run.run();
+    for (int from = 0; from >= 0; from = run.backtrack()) {
+      run.run(from);
+    }
   }
   if (IS_SHARED) {
     __syncthreads();
@@ -480,26 +527,49 @@ KERNEL(resetCells, Reset) {
   }
 }
 
+struct Gather {
+  const i64* from;
+  const u32* places;
+  i64* to;
+  i64 size;   // cells
+  i64 width;  // of a row
+};
+
+// Puts emitted rows into another order.
+KERNEL(gatherRows, Gather) {
+  for (i64 i = (i64)blockIdx.x * BLOCK + threadIdx.x; i < arguments.size;
+       i += (i64)gridDim.x * BLOCK) {
+    i64 row = arguments.places[i / arguments.width];
+    arguments.to[i] = arguments.from[row * arguments.width + i % arguments.width];
+  }
+}
+
 struct Build {
   const i64* from;  // a key for each row, none negative
   i64 size;
   i64* keys;
-  i64* rows;
+  i64* rows;        // -1 at first
+  int* next;
+  u32* counts;      // the rows of each slot; zeroed
+  u32* repeats;     // becomes the most rows that any key has, less one; zeroed
   i64 mask;
   int* failure;
   u64 seed;
 };
 
-// Builds the hash table of a join. Of rows with the same key any stays, and the failure says so.
+// Builds the hash table of a join. Rows with the same key form a list, in any order.
 KERNEL(buildJoin, Build) {
   for (i64 i = (i64)blockIdx.x * BLOCK + threadIdx.x; i < arguments.size;
        i += (i64)gridDim.x * BLOCK) {
-    bool isNew;
-    i64 slot = claimKey(arguments.keys, arguments.mask, arguments.seed, arguments.from[i], isNew);
-    if (isNew) {
-      arguments.rows[slot] = i;
-    } else {
-      atomicMax(arguments.failure, slot < 0 ? (int)TABLE_FULL : (int)KEY_REPEATED);
+    i64 slot = claimKey(arguments.keys, arguments.mask, arguments.seed, arguments.from[i]);
+    if (slot < 0) {
+      *arguments.failure = TABLE_FULL;
+      continue;
+    }
+    arguments.next[i] = (int)atomicExch((u64*)&arguments.rows[slot], (u64)i);
+    u32 before = atomicAdd(&arguments.counts[slot], 1u);
+    if (before > 0) {
+      atomicMax(arguments.repeats, before);
     }
   }
 }

@@ -3,12 +3,16 @@
 // written beyond its end. One thread may launch at a time.
 #include "../kernels.cu"
 
+#include <algorithm>
 #include <csetjmp>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <numeric>
 #include <random>
+#include <string>
 #include <ucontext.h>
+#include <utility>
 #include <vector>
 
 Index threadIdx, blockIdx, blockDim, gridDim;
@@ -36,7 +40,11 @@ static jmp_buf scheduler;
 static int running;
 static const Kernel* kernel;
 static const void* arguments;
-static std::mt19937 randomness(1);
+static std::minstd_rand randomness(1);
+static std::string broken;  // see emulatorBreak
+static size_t copies;
+static u64 operations, encodings;  // a bit for each that a query has had
+static int processors = 2;
 
 Kernel::Kernel(const char* name, void (*run)(const void*)) : name(name), run(run), next(kernels) {
   kernels = this;
@@ -51,6 +59,12 @@ static void pause(State state) {
 }
 
 void waitForBlock() { pause(IN_BARRIER); }
+
+void raceIfBroken(const char* function) {
+  if (!broken.empty() && broken == function) {
+    pause(READY);
+  }
+}
 
 // The next exchange uses the other set: a lane can't be further ahead than that.
 const u64* exchange(u64 value) {
@@ -112,20 +126,28 @@ static bool release(int from, int n, State state) {
   return true;
 }
 
+static std::vector<u32> shuffled(u32 n) {
+  std::vector<u32> order(n);
+  std::iota(order.begin(), order.end(), 0);
+  std::shuffle(order.begin(), order.end(), randomness);
+  return order;
+}
+
 static bool runBlock() {
   for (Thread& thread : threads) {
     thread.state = READY;
   }
   while (true) {
-    u32 start = randomness();
-    u32 step = randomness() | 1;
-    for (int i = 0; i < BLOCK; i++) {
-      int next = (int)((start + i * step) % BLOCK);
-      if (threads[next].state == READY) {
-        resume(next);
+    u32 stalled = randomness();  // a bit for each warp that sits this round out
+    stalled &= randomness();
+    bool goesOn = false;
+    for (u32 next : shuffled(BLOCK)) {
+      if (threads[next].state == READY && !(stalled >> next / WARP & 1)) {
+        resume((int)next);
       }
+      goesOn |= threads[next].state == READY;
     }
-    bool goesOn = release(0, BLOCK, IN_BARRIER);
+    goesOn |= release(0, BLOCK, IN_BARRIER);
     for (int warp = 0; warp < BLOCK; warp += WARP) {
       goesOn |= release(warp, WARP, IN_EXCHANGE);
     }
@@ -156,6 +178,15 @@ static bool isIntact(char* at, size_t bytes) {
   return true;
 }
 
+static void record(const Query& query) {
+  for (i64 i = 0; i < query.instructions; i++) {
+    operations |= 1ULL << query.code[i].operation;
+  }
+  for (i64 i = 0; i < query.rowGroups * query.columns; i++) {
+    encodings |= 1ULL << query.table[i].encoding;
+  }
+}
+
 }  // namespace emulator
 
 using namespace emulator;
@@ -172,8 +203,24 @@ enum Result {
 
 extern "C" {
 
-// Not in the driver: how much memory there is.
+// Not in the driver: how much memory there is, and how many processors.
 void emulatorSetMemory(size_t bytes) { limit = bytes; }
+void emulatorSetProcessors(size_t count) { processors = (int)count; }
+
+// Not in the driver: decides the order of threads and blocks.
+void emulatorSetSeed(u64 seed) { randomness.seed((u32)(seed ^ seed >> 32)); }
+
+// Not in the driver: breaks what has this name, and repairs all else. A kernel does nothing, an
+// atomic function loses updates, cuMemcpyDtoH flips a bit, and cuCtxSynchronize fails.
+void emulatorBreak(const char* name) { broken = name; }
+
+// Not in the driver: how often something has been copied to the device, and how much it holds.
+size_t emulatorCopies() { return copies; }
+size_t emulatorUsedBytes() { return used; }
+
+// Not in the driver: a bit for each operation, or encoding, that has been used since the last call.
+u64 emulatorOperations() { return std::exchange(operations, 0); }
+u64 emulatorEncodings() { return std::exchange(encodings, 0); }
 
 int cuInit(unsigned) { return OK; }
 
@@ -193,7 +240,7 @@ int cuDeviceGetName(char* name, int length, int) {
 }
 
 int cuDeviceGetAttribute(int* value, int, int) {
-  *value = 2;
+  *value = processors;
   return OK;
 }
 
@@ -240,6 +287,9 @@ int cuMemAlloc_v2(char** at, size_t bytes) {
   char* all = (char*)malloc(bytes + 2 * MARK_BYTES);
   memset(all, MARK, bytes + 2 * MARK_BYTES);
   *at = all + MARK_BYTES;
+  if (!broken.empty()) {
+    memset(*at, 0, bytes);  // what a broken kernel leaves must not become a wild address
+  }
   memory[*at] = bytes;
   used += bytes;
   return OK;
@@ -268,12 +318,16 @@ int cuMemFreeHost(void* at) {
 }
 
 int cuMemcpyHtoD_v2(char* to, const void* from, size_t bytes) {
+  copies++;
   memcpy(to, from, bytes);
   return OK;
 }
 
 int cuMemcpyDtoH_v2(void* to, const char* from, size_t bytes) {
   memcpy(to, from, bytes);
+  if (broken == "cuMemcpyDtoH" && bytes > 4096) {
+    ((char*)to)[4096] ^= 1;
+  }
   return OK;
 }
 
@@ -282,7 +336,7 @@ int cuMemsetD8_v2(char* at, unsigned char value, size_t bytes) {
   return OK;
 }
 
-int cuCtxSynchronize() { return OK; }
+int cuCtxSynchronize() { return broken == "cuCtxSynchronize" ? ILLEGAL_ADDRESS : OK; }
 
 int cuLaunchKernel(void* function, unsigned blocks, unsigned, unsigned, unsigned threadsOfBlock,
                    unsigned, unsigned, unsigned shared, void*, void** parameters, void**) {
@@ -290,13 +344,20 @@ int cuLaunchKernel(void* function, unsigned blocks, unsigned, unsigned, unsigned
     return INVALID_VALUE;
   }
   kernel = (const Kernel*)function;
+  if (broken == kernel->name) {
+    return OK;
+  }
   arguments = parameters[0];
-  std::vector<unsigned char> bytes(shared + 8);
+  if (kernel == &querySharedKernel || kernel == &queryGlobalKernel) {
+    record(*(const Query*)arguments);
+  }
+  std::vector<unsigned char> bytes(shared + 8, MARK);
   dynamicShared = bytes.data();
   blockDim.x = BLOCK;
   gridDim.x = blocks;
   createThreads();
-  for (blockIdx.x = 0; blockIdx.x < blocks; blockIdx.x++) {
+  for (u32 block : shuffled(blocks)) {
+    blockIdx.x = block;
     if (!runBlock()) {
       fprintf(stderr, "%s: threads wait for others that never come\n", kernel->name);
       return LAUNCH_FAILED;

@@ -1,7 +1,8 @@
 // The parts of CUDA C++ that the kernels use, for an ordinary compiler. The threads of a block are
 // coroutines: one runs until it comes to a barrier or an exchange within its warp, then another,
 // in random order. All lanes of a warp must take part in an exchange, and all threads of a block in
-// a barrier; a launch in which they do not fails. Blocks run one after the other.
+// a barrier; a launch in which they do not fails. Warps advance at random rates. Blocks run one
+// after the other, in random order. A seed decides all of this.
 #pragma once
 
 #include <cmath>
@@ -33,6 +34,9 @@ struct Kernel {
 };
 
 void waitForBlock();
+
+// Lets other threads run in the middle of an atomic function, if a test has broken that one.
+void raceIfBroken(const char* function);
 
 // Gives each lane's value to all others of its warp; the array holds one for each lane.
 const u64* exchange(u64 value);
@@ -93,6 +97,7 @@ inline double __longlong_as_double(i64 value) { return emulator::valueOf<double>
 template <class T>
 T atomicAdd(T* at, T value) {
   T old = *at;
+  emulator::raceIfBroken(__func__);
   *at = old + value;
   return old;
 }
@@ -100,6 +105,7 @@ T atomicAdd(T* at, T value) {
 template <class T>
 T atomicMin(T* at, T value) {
   T old = *at;
+  emulator::raceIfBroken(__func__);
   *at = value < old ? value : old;
   return old;
 }
@@ -107,13 +113,23 @@ T atomicMin(T* at, T value) {
 template <class T>
 T atomicMax(T* at, T value) {
   T old = *at;
+  emulator::raceIfBroken(__func__);
   *at = value > old ? value : old;
+  return old;
+}
+
+template <class T>
+T atomicExch(T* at, T value) {
+  T old = *at;
+  emulator::raceIfBroken(__func__);
+  *at = value;
   return old;
 }
 
 template <class T>
 T atomicCAS(T* at, T expected, T value) {
   T old = *at;
+  emulator::raceIfBroken(__func__);
   *at = old == expected ? value : old;
   return old;
 }

@@ -80,7 +80,7 @@ public final class GpuBenchmark {
 
   public static void main(String[] args) {
     GpuBenchmark benchmark = new GpuBenchmark(Integer.parseInt(args[0]));
-    try (GpuEngine engine = new GpuEngine();
+    try (GpuEngine engine = new GpuEngine(Clock.system());
         ExecutorService executor = Executors.newFixedThreadPool(THREADS)) {
       System.out.println("| case | GPU, M rows/s | CPU, M rows/s | ratio |");
       System.out.println("|---|---|---|---|");

@@ -53,6 +53,7 @@ public final class Main {
       new CheckConfig(out, System.getenv()),
       new CheckRdb(out),
       new CheckLog(out, System.in),
+      new GpuTool(out),
       new Keygen(out),
       new Decrypt(out),
       new Stress(out),

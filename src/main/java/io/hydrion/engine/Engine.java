@@ -252,6 +252,7 @@ public final class Engine implements AutoCloseable {
             replication,
             events::isWritable,
             events::isDamaged,
+            tables.gpu()::status,
             this::cluster);
     Dispatcher dispatcher =
         new Dispatcher(

@@ -52,8 +52,10 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.table.gpu.GpuStatus;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.ProcessStats;
+import io.hydrion.util.text.Printable;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryUsage;
 import java.nio.file.Path;
@@ -89,6 +91,7 @@ public final class InfoSections {
     CLUSTER,
     KEYSPACE,
     KEYSIZES,
+    GPU,
     DEBUG
   }
 
@@ -97,7 +100,8 @@ public final class InfoSections {
 
   /** The sections that INFO shows by default. */
   static final Set<Section> DEFAULT =
-      EnumSet.complementOf(EnumSet.of(Section.COMMANDSTATS, Section.LATENCYSTATS, Section.DEBUG));
+      EnumSet.complementOf(
+          EnumSet.of(Section.COMMANDSTATS, Section.LATENCYSTATS, Section.GPU, Section.DEBUG));
 
   /** How many keys of each shard are sampled to estimate the average time to live. */
   private static final int TTL_SAMPLES = 4;
@@ -160,7 +164,7 @@ public final class InfoSections {
 
   private static String title(Section section) {
     String name = section.name();
-    return section == Section.CPU
+    return section == Section.CPU || section == Section.GPU
         ? name
         : name.charAt(0) + name.substring(1).toLowerCase(Locale.ROOT);
   }
@@ -184,6 +188,7 @@ public final class InfoSections {
       case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
       case KEYSPACE -> keyspace();
       case KEYSIZES -> keySizes();
+      case GPU -> gpu(sources.gpu().get());
       case DEBUG -> debug();
     }
   }
@@ -576,6 +581,23 @@ public final class InfoSections {
     out.status(Metric.AUDIT_LAST_WRITE_STATUS, audit.isWritable());
     out.status(Metric.EVENTS_LAST_WRITE_STATUS, sources.areEventsWritable().getAsBoolean());
     out.put(Metric.EVENTS_DAMAGED, sources.areEventsDamaged().getAsBoolean() ? 1 : 0);
+  }
+
+  private void gpu(GpuStatus gpu) {
+    out.field("gpu_state", gpu.state().name().toLowerCase(Locale.ROOT));
+    out.field("gpu_name", Printable.line(gpu.name()));
+    out.field("gpu_reason", Printable.line(gpu.reason()));
+    out.put(Metric.GPU_READY, gpu.state() == GpuStatus.State.READY ? 1 : 0);
+    out.put(Metric.GPU_FAILED, gpu.state() == GpuStatus.State.FAILED ? 1 : 0);
+    out.put(Metric.GPU_COLUMN_BYTES, gpu.columnBytes());
+    out.put(Metric.GPU_QUERIES, gpu.queries());
+    gpu.fallbacks()
+        .forEach(
+            (cause, count) -> {
+              String name = cause.name().toLowerCase(Locale.ROOT);
+              out.field("gpu_fallbacks_" + name, count);
+              out.sample(Metric.GPU_FALLBACKS_TOTAL, count, "cause", name);
+            });
   }
 
   /** Figures for finding faults, which only INFO debug shows. */

@@ -10,6 +10,7 @@ import io.hydrion.metrics.InstantaneousMetrics;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
+import io.hydrion.table.gpu.GpuStatus;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -34,6 +35,7 @@ public record InfoSources(
     Replication replication,
     BooleanSupplier areEventsWritable,
     BooleanSupplier areEventsDamaged,
+    Supplier<GpuStatus> gpu,
     Supplier<@Nullable Cluster> cluster) {
   /** Resets the statistics (CONFIG RESETSTAT). */
   public void reset() {

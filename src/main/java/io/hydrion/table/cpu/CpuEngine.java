@@ -69,7 +69,7 @@ public final class CpuEngine {
     while (below.inputs().size() == 1) {
       below = below.inputs().getFirst();
     }
-    if (!(below instanceof Scan scan) || new ScanSource(scan).rows() > FEW) {
+    if (!(below instanceof Scan scan) || rowsToScan(scan) > FEW) {
       return null;
     }
     query.limitBatches(FEW);
@@ -90,6 +90,11 @@ public final class CpuEngine {
         query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
     rows.release();
     return ordered.result();
+  }
+
+  /** How many rows a scan reads, after an index or the bounds of row groups have ruled some out. */
+  public static long rowsToScan(Scan scan) {
+    return new ScanSource(scan).rows();
   }
 
   private Collector collect(Plan plan) {

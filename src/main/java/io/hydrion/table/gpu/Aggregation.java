@@ -210,7 +210,8 @@ final class Aggregation {
         value.isEmpty()
             ? BigInteger.ZERO
             : BigInteger.valueOf(value.low()).abs().max(BigInteger.valueOf(value.high()).abs());
-    boolean isNarrow = most.multiply(BigInteger.valueOf(pipeline.rows())).bitLength() < Long.SIZE;
+    boolean isNarrow =
+        most.multiply(BigInteger.valueOf(pipeline.rowsMax())).bitLength() < Long.SIZE;
     int sum = cell(Operation.SUM, argument, isNarrow ? null : Operation.LOW_HALF);
     int upper = isNarrow ? -1 : cell(Operation.SUM, argument, Operation.HIGH_HALF);
     int present = count(argument);
@@ -247,9 +248,9 @@ final class Aggregation {
     for (Digit digit : digits) {
       keys = Program.product(keys, digit.size());
     }
-    Pass pass = new Pass(device, memory, pipeline, program);
+    Pass pass = new Pass(device, memory, pipeline, program, query);
     boolean isHashed = keys > Math.max(DIRECT_MAX, 2 * pipeline.rows());
-    long most = Pass.slots(2 * Math.min(keys, Math.max(1, pipeline.rows())));
+    long most = Pass.slots(2 * Math.min(keys, Math.max(1, pass.rowsMax())));
     long slots = isHashed ? Math.min(most, FIRST_SLOTS) : keys;
     Pass.Groups groups = pass.group(cells, slots, isHashed);
     while (groups == null) {

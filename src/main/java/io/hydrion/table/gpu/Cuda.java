@@ -2,9 +2,11 @@ package io.hydrion.table.gpu;
 
 import static org.bytedeco.cuda.global.cudart.*;
 
+import io.hydrion.table.gpu.DeviceException.Kind;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.bytedeco.cuda.cudart.CUctx_st;
 import org.bytedeco.cuda.cudart.CUfunc_st;
@@ -15,7 +17,7 @@ import org.bytedeco.javacpp.SizeTPointer;
 
 /** A GPU behind CUDA's driver API. No other class refers to the optional bytedeco binding. */
 final class Cuda implements Device {
-  private static final int STAGE_BYTES = 4 << 20;
+  private static final int STAGE_BYTES = BATCH_BYTES;
   private static final int DRIVER_VERSION_MIN = 13_000;
   private static final int NAME_MAX = 256;
 
@@ -35,6 +37,7 @@ final class Cuda implements Device {
   private int device;
   private String name = "";
   private int processors;
+  private int processorsMax = Integer.MAX_VALUE;
 
   private Cuda() {}
 
@@ -59,7 +62,8 @@ final class Cuda implements Device {
     int[] out = new int[1];
     check("cuDriverGetVersion", cuDriverGetVersion(out));
     if (out[0] < DRIVER_VERSION_MIN) {
-      throw new DeviceException("NVIDIA's driver is too old: CUDA 13 needs version 580", false);
+      throw new DeviceException(
+          Kind.FAILURE, "NVIDIA's driver is too old: CUDA 13 needs version 580");
     }
     check("cuDeviceGet", cuDeviceGet(out, 0));
     device = out[0];
@@ -89,8 +93,13 @@ final class Cuda implements Device {
 
   private static void check(String function, int result) throws DeviceException {
     if (result != CUDA_SUCCESS) {
-      throw new DeviceException(
-          function + " failed: " + describe(result), result == CUDA_ERROR_OUT_OF_MEMORY);
+      Kind kind =
+          switch (result) {
+            case CUDA_ERROR_OUT_OF_MEMORY -> Kind.MEMORY;
+            case CUDA_ERROR_NO_DEVICE -> Kind.ABSENT;
+            default -> Kind.FAILURE;
+          };
+      throw new DeviceException(kind, function + " failed: " + describe(result));
     }
   }
 
@@ -111,7 +120,12 @@ final class Cuda implements Device {
 
   @Override
   public int processors() {
-    return processors;
+    return Math.min(processors, processorsMax);
+  }
+
+  @Override
+  public void limitProcessors(int most) {
+    processorsMax = most;
   }
 
   @Override
@@ -138,21 +152,40 @@ final class Cuda implements Device {
   }
 
   @Override
-  public void upload(Object array, long to) throws DeviceException {
+  public void upload(List<Object> arrays, long to) throws DeviceException {
     use();
-    long bytes = DeviceMemory.bytes(array);
-    for (long at = 0; at < bytes; at += STAGE_BYTES) {
-      int n = (int) Math.min(STAGE_BYTES, bytes - at);
-      switch (array) {
-        case byte[] a -> staged().put(a, (int) at, n);
-        case char[] a -> staged().asCharBuffer().put(a, (int) (at / 2), n / 2);
-        case int[] a -> staged().asIntBuffer().put(a, (int) (at / 4), n / 4);
-        case float[] a -> staged().asFloatBuffer().put(a, (int) (at / 4), n / 4);
-        case long[] a -> staged().asLongBuffer().put(a, (int) (at / 8), n / 8);
-        case double[] a -> staged().asDoubleBuffer().put(a, (int) (at / 8), n / 8);
-        default -> throw new IllegalArgumentException(array.getClass().toString());
+    long sent = 0;
+    int filled = 0;
+    for (Object array : arrays) {
+      filled = (int) Device.aligned(filled);
+      long bytes = DeviceMemory.bytes(array);
+      for (long at = 0; at < bytes; ) {
+        if (filled == STAGE_BYTES) {
+          check("cuMemcpyHtoD", cuMemcpyHtoD(to + sent, stage, filled));
+          sent += filled;
+          filled = 0;
+        }
+        int n = (int) Math.min(STAGE_BYTES - filled, bytes - at);
+        put(staged().position(filled), array, at, n);
+        at += n;
+        filled += n;
       }
-      check("cuMemcpyHtoD", cuMemcpyHtoD(to + at, stage, n));
+    }
+    if (filled > 0) {
+      check("cuMemcpyHtoD", cuMemcpyHtoD(to + sent, stage, filled));
+    }
+  }
+
+  /** Copies {@code n} bytes of an array, from byte {@code at} on. */
+  private static void put(ByteBuffer to, Object array, long at, int n) {
+    switch (array) {
+      case byte[] a -> to.put(a, (int) at, n);
+      case char[] a -> to.asCharBuffer().put(a, (int) (at / 2), n / 2);
+      case int[] a -> to.asIntBuffer().put(a, (int) (at / 4), n / 4);
+      case float[] a -> to.asFloatBuffer().put(a, (int) (at / 4), n / 4);
+      case long[] a -> to.asLongBuffer().put(a, (int) (at / 8), n / 8);
+      case double[] a -> to.asDoubleBuffer().put(a, (int) (at / 8), n / 8);
+      default -> throw new IllegalArgumentException(array.getClass().toString());
     }
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.table.gpu;
 
 import io.hydrion.table.data.Scratch;
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /**
  * The memory and the kernels of a GPU. Addresses are those of the device; all calls are
@@ -13,10 +14,24 @@ interface Device extends AutoCloseable {
 
   int BLOCKS_OF_A_PROCESSOR = 4;
 
+  /** The most that one copy moves. */
+  int BATCH_BYTES = 4 << 20;
+
+  /** Arrays begin at multiples of this, so that a warp reads whole cache lines. */
+  int ALIGNMENT = 256;
+
+  /** Where an array begins that follows so many bytes. */
+  static long aligned(long bytes) {
+    return Math.ceilDiv(bytes, ALIGNMENT) * ALIGNMENT;
+  }
+
   String name();
 
   /** The minimum number of blocks that run concurrently. */
   int processors();
+
+  /** Makes later launches use no more processors than this. */
+  void limitProcessors(int most);
 
   /** As many blocks as run at once, but no more than there are tiles. */
   default int blocks(long rows) {
@@ -35,8 +50,8 @@ interface Device extends AutoCloseable {
 
   void free(long address) throws DeviceException;
 
-  /** Copies an array of primitive values to the device. */
-  void upload(Object array, long to) throws DeviceException;
+  /** Copies arrays of primitive values to the device, each {@link #aligned} behind the last. */
+  void upload(List<Object> arrays, long to) throws DeviceException;
 
   /** Fills an array from the device. */
   void download(long from, long[] to) throws DeviceException;

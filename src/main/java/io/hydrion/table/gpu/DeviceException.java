@@ -1,18 +1,31 @@
 package io.hydrion.table.gpu;
 
-/** Thrown when the driver rejects a call or no device is available. */
+/** Thrown when the driver rejects a call, no device is available, or its results are wrong. */
 final class DeviceException extends Exception {
   private static final long serialVersionUID = 1;
 
-  private final boolean isMemory;
-
-  DeviceException(String message, boolean isMemory) {
-    super(message);
-    this.isMemory = isMemory;
+  /** What follows for the device. */
+  enum Kind {
+    /** This machine has none. */
+    ABSENT,
+    /** It only ran out of memory, and is still usable. */
+    MEMORY,
+    FAILURE
   }
 
-  /** Whether the device only ran out of memory, in which case it is still usable. */
-  boolean isMemory() {
-    return isMemory;
+  private final Kind kind;
+
+  DeviceException(Kind kind, String message) {
+    super(message);
+    this.kind = kind;
+  }
+
+  Kind kind() {
+    return kind;
+  }
+
+  @Override
+  public String getMessage() {
+    return String.valueOf(super.getMessage());
   }
 }

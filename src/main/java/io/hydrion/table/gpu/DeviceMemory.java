@@ -4,6 +4,7 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.List;
 
 /**
@@ -17,6 +18,9 @@ final class DeviceMemory {
    * still read it.
    *
    * Columns of pinned tables have zero weight in the cache, so other columns never evict them.
+   *
+   * A table has thousands of small arrays, so they are allocated and copied in batches. A batch is
+   * dropped whole once a quarter of it is no longer cached, which bounds the waste.
    */
 
   /** The share of the device for columns; the rest is for what queries allocate. */
@@ -24,7 +28,23 @@ final class DeviceMemory {
 
   private static final long UNIT_BYTES = 1024;
 
-  private record Buffer(long address, long bytes, boolean isPinned) {
+  /** One allocation with several arrays. */
+  private static final class Batch {
+    final long address;
+    final long bytes;
+    long droppedBytes;
+
+    Batch(long address, long bytes) {
+      this.address = address;
+      this.bytes = bytes;
+    }
+
+    boolean isSparse() {
+      return droppedBytes > bytes / 4;
+    }
+  }
+
+  private record Buffer(Batch batch, long address, long bytes, boolean isPinned) {
     int weight() {
       return isPinned ? 0 : (int) (bytes / UNIT_BYTES) + 1;
     }
@@ -32,10 +52,11 @@ final class DeviceMemory {
 
   private final Device device;
   private final Cache<Object, Buffer> columns;
-  private final List<Long> dropped = new ArrayList<>();
+  private final List<Batch> dropped = new ArrayList<>();
   private final List<Long> ofQuery = new ArrayList<>();
   private final long columnBytesMax;
   private long pinnedBytes;
+  private long columnBytes;
 
   DeviceMemory(Device device) throws DeviceException {
     this.device = device;
@@ -49,34 +70,80 @@ final class DeviceMemory {
             .removalListener(
                 (array, buffer, cause) -> {
                   if (buffer != null) {
-                    pinnedBytes -= buffer.isPinned ? buffer.bytes : 0;
-                    if (cause != RemovalCause.REPLACED) {
-                      dropped.add(buffer.address);
-                    }
+                    removed(buffer, cause);
                   }
                 })
             .build();
   }
 
+  private void removed(Buffer buffer, RemovalCause cause) {
+    pinnedBytes -= buffer.isPinned ? buffer.bytes : 0;
+    if (cause != RemovalCause.REPLACED && !buffer.batch.isSparse()) {
+      buffer.batch.droppedBytes += buffer.bytes;
+      if (buffer.batch.isSparse()) {
+        dropped.add(buffer.batch);
+      }
+    }
+  }
+
+  /** The memory that cached columns hold. */
+  long columnBytes() {
+    return columnBytes;
+  }
+
   /**
-   * The address of an array that never changes.
+   * Copies those of some arrays to the device that are not there yet. The arrays never change.
    *
-   * @param isWanted whether to exempt it from eviction, up to a limit
+   * @param isPinned whether to exempt them from eviction, up to a limit
+   * @param check called before each batch; may throw
+   * @return the address of each, valid until the query ends; 0 for an empty one
    */
-  long addressOf(Object array, boolean isWanted) throws DeviceException {
-    Buffer known = columns.getIfPresent(array);
-    if (known != null && known.isPinned == isWanted) {
-      return known.address;
+  IdentityHashMap<Object, Long> load(List<Object> arrays, boolean isPinned, Runnable check)
+      throws DeviceException {
+    IdentityHashMap<Object, Long> addresses = new IdentityHashMap<>();
+    List<Object> missing = new ArrayList<>();
+    for (Object array : arrays) {
+      Buffer known = columns.getIfPresent(array);
+      if (addresses.put(array, known == null ? 0 : known.address) != null) {
+        continue;
+      }
+      if (known == null && bytes(array) > 0) {
+        missing.add(array);
+      } else if (known != null && known.isPinned != isPinned) {
+        cache(array, known.batch, known.address, isPinned);
+      }
     }
-    long bytes = bytes(array);
+    for (int from = 0; from < missing.size(); ) {
+      check.run();
+      int end = from + 1;
+      long bytes = room(missing.get(from));
+      while (end < missing.size() && bytes + room(missing.get(end)) <= Device.BATCH_BYTES) {
+        bytes += room(missing.get(end++));
+      }
+      List<Object> together = missing.subList(from, end);
+      Batch batch = new Batch(device.allocate(bytes), bytes);
+      columnBytes += bytes;
+      device.upload(together, batch.address);
+      long address = batch.address;
+      for (Object array : together) {
+        addresses.put(array, address);
+        cache(array, batch, address, isPinned);
+        address += room(array);
+      }
+      from = end;
+    }
+    return addresses;
+  }
+
+  private void cache(Object array, Batch batch, long address, boolean isWanted) {
+    long bytes = room(array);
     boolean isPinned = isWanted && pinnedBytes + bytes <= columnBytesMax / 2;
-    long address = known == null ? device.allocate(Math.max(1, bytes)) : known.address;
     pinnedBytes += isPinned ? bytes : 0;
-    columns.put(array, new Buffer(address, bytes, isPinned));
-    if (known == null) {
-      device.upload(array, address);
-    }
-    return address;
+    columns.put(array, new Buffer(batch, address, bytes, isPinned));
+  }
+
+  private static long room(Object array) {
+    return Device.aligned(bytes(array));
   }
 
   /** The size of an array of primitive values. */
@@ -99,23 +166,33 @@ final class DeviceMemory {
     return address;
   }
 
+  /** The same, with all bytes 0 or -1. */
+  long filled(long bytes, int value) throws DeviceException {
+    long address = allocate(bytes);
+    device.fill(address, value, Math.max(1, bytes));
+    return address;
+  }
+
   /** The same, with a copy of an array in it. */
   long upload(Object array) throws DeviceException {
     long address = allocate(bytes(array));
-    device.upload(array, address);
+    device.upload(List.of(array), address);
     return address;
   }
 
   /** Frees what the query has allocated, and columns that have been dropped. */
   void endQuery() throws DeviceException {
     columns.cleanUp();
-    free(ofQuery);
-    free(dropped);
-  }
-
-  private void free(List<Long> addresses) throws DeviceException {
-    while (!addresses.isEmpty()) {
-      device.free(addresses.removeLast());
+    while (!ofQuery.isEmpty()) {
+      device.free(ofQuery.removeLast());
+    }
+    if (!dropped.isEmpty()) {
+      columns.asMap().values().removeIf(buffer -> buffer.batch.isSparse());
+    }
+    while (!dropped.isEmpty()) {
+      Batch batch = dropped.removeLast();
+      columnBytes -= batch.bytes;
+      device.free(batch.address);
     }
   }
 

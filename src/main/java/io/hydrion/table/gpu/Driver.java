@@ -1,6 +1,7 @@
 package io.hydrion.table.gpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.table.gpu.DeviceException.Kind;
 import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
@@ -33,19 +34,19 @@ final class Driver {
         failure = explain(e);
       }
     }
-    throw new DeviceException(failure, false);
+    throw new DeviceException(Kind.ABSENT, failure);
   }
 
   /** The compiled kernels. */
   static byte[] kernels() throws DeviceException {
     String folder = System.getProperty(FOLDER);
     if (folder == null || !Files.exists(Path.of(folder, "kernels.fatbin"))) {
-      throw new DeviceException(NOT_BUILT, false);
+      throw new DeviceException(Kind.FAILURE, NOT_BUILT);
     }
     try {
       return Files.readAllBytes(Path.of(folder, "kernels.fatbin"));
     } catch (IOException e) {
-      throw new DeviceException("the kernels can't be read: " + OsErrors.text(e), false);
+      throw new DeviceException(Kind.FAILURE, "the kernels can't be read: " + OsErrors.text(e));
     }
   }
 

@@ -1,13 +1,17 @@
 package io.hydrion.table.gpu;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.encoding.Longs;
 import io.hydrion.table.encoding.Packer;
+import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.gpu.GpuStatus.Cause;
+import io.hydrion.table.gpu.GpuStatus.State;
+import io.hydrion.table.gpu.SharedDevice.Task;
 import io.hydrion.table.plan.Field;
 import io.hydrion.table.plan.Optimizer;
 import io.hydrion.table.plan.Plan;
@@ -21,17 +25,16 @@ import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.Plan.Union;
 import io.hydrion.table.plan.Plan.Window;
+import io.hydrion.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes plans with a GPU if one is available. The GPU computes aggregations and sorts of large
- * tables. Its result replaces that part of the plan, and the CPU engine does the rest. The device
- * is detected when a query could first use it. Thread-safe.
+ * Executes plans with a GPU if one is available. The GPU filters, joins, projects, groups and sorts
+ * the rows of large tables. Its result replaces that part of the plan, and the CPU engine does the
+ * rest. The device is detected and tested when a query could first use it. Thread-safe.
  */
 public final class GpuEngine implements AutoCloseable {
   /** Where a query should run. */
@@ -46,21 +49,21 @@ public final class GpuEngine implements AutoCloseable {
   /** Smaller tables are faster on the CPU: a launch alone takes as long as this many rows. */
   private static final long ROWS_MIN = 1_000_000;
 
-  private static final long WAIT_MS = 10;
-
-  private final ReentrantLock lock = new ReentrantLock(true);
-
-  @GuardedBy("lock")
-  private @Nullable Device device;
-
-  @GuardedBy("lock")
-  private @Nullable DeviceMemory memory;
-
-  /** Why there is no device, once it has been looked for. */
-  private volatile @Nullable String missing;
+  private final SharedDevice device;
+  private final Fallbacks fallbacks;
+  private final LongAdder queries = new LongAdder();
 
   /** Whether the last work that was given to the device did not fit into its memory. */
   private volatile boolean wasOutOfMemory;
+
+  public GpuEngine(Clock clock) {
+    device = new SharedDevice(clock);
+    fallbacks = new Fallbacks(clock);
+  }
+
+  public GpuStatus status() {
+    return device.status(queries.sum(), fallbacks.counts());
+  }
 
   /**
    * Computes a plan's rows.
@@ -73,11 +76,18 @@ public final class GpuEngine implements AutoCloseable {
       return CpuEngine.execute(plan, query);
     }
     Attempt attempt = new Attempt(query, choice, false);
-    Plan rest = attempt.replace(Optimizer.optimize(plan));
-    if (choice == Choice.GPU && attempt.done.isEmpty()) {
+    Plan rest = attempt.start(Optimizer.optimize(plan));
+    if (!attempt.done.isEmpty()) {
+      queries.increment();
+    } else if (choice == Choice.GPU) {
       throw TableException.invalid("DEVICE GPU: %s", attempt.reason());
     }
-    return new Result(plan.fields(), CpuEngine.execute(rest, query).pages());
+    // Without a device, the CPU is no fallback.
+    if (attempt.refusal != null && device.state() != State.ABSENT) {
+      fallbacks.add(attempt.refusal);
+    }
+    Result rows = attempt.whole == null ? CpuEngine.execute(rest, query) : attempt.whole;
+    return new Result(plan.fields(), rows.pages());
   }
 
   /** Explains where a plan would run, and why. */
@@ -86,11 +96,12 @@ public final class GpuEngine implements AutoCloseable {
       return "CPU, as wanted";
     }
     if (!isWanted(plan, choice)) {
-      String none = missing;
-      return "CPU: " + (none == null ? "no table has " + ROWS_MIN + " rows" : none);
+      return device.state() == State.ABSENT
+          ? "CPU: " + device.refusal().getMessage()
+          : "CPU: no table has " + ROWS_MIN + " rows";
     }
     Attempt attempt = new Attempt(query, choice, true);
-    Plan unused = attempt.replace(Optimizer.optimize(plan));
+    Plan unused = attempt.start(Optimizer.optimize(plan));
     if (attempt.done.isEmpty()) {
       return "CPU: " + attempt.reason();
     }
@@ -117,15 +128,15 @@ public final class GpuEngine implements AutoCloseable {
 
   private <T> T require(Query query, Task<T> task) {
     try {
-      return onDevice(query, Choice.GPU, task);
+      return device.run(query, true, task);
     } catch (UnsupportedException e) {
-      throw TableException.invalid("DEVICE GPU: %s", String.valueOf(e.getMessage()));
+      throw TableException.invalid("DEVICE GPU: %s", e.getMessage());
     }
   }
 
   private boolean isWanted(Plan plan, Choice choice) {
     return choice == Choice.GPU
-        || (choice == Choice.AUTO && missing == null && hasTableForDevice(plan));
+        || (choice == Choice.AUTO && device.state() != State.ABSENT && hasTableForDevice(plan));
   }
 
   private static boolean hasTableForDevice(Plan plan) {
@@ -138,105 +149,10 @@ public final class GpuEngine implements AutoCloseable {
     return table.isPinned() || table.snapshot().rows() >= ROWS_MIN;
   }
 
-  /** Something that is done with the device. */
-  private interface Task<T> {
-    T run(Device device, DeviceMemory memory) throws DeviceException, UnsupportedException;
-  }
-
-  /** Runs a task when no other query has the device. */
-  private <T> T onDevice(Query query, Choice choice, Task<T> task) throws UnsupportedException {
-    acquire(query, choice);
-    try {
-      open();
-      try {
-        return task.run(device(), memory());
-      } catch (DeviceException e) {
-        if (!e.isMemory()) {
-          throw e;
-        }
-        // Evicting the columns cached by other queries may free enough memory.
-        memory().clear();
-        return task.run(device(), memory());
-      } finally {
-        if (memory != null) {
-          memory.endQuery();
-        }
-      }
-    } catch (DeviceException e) {
-      wasOutOfMemory = e.isMemory();
-      throw new UnsupportedException("%s", e.isMemory() ? String.valueOf(e.getMessage()) : lose(e));
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private void acquire(Query query, Choice choice) throws UnsupportedException {
-    try {
-      while (!lock.tryLock(choice == Choice.GPU ? WAIT_MS : 0, TimeUnit.MILLISECONDS)) {
-        if (choice != Choice.GPU) {
-          throw new UnsupportedException("the device is busy");
-        }
-        query.check();
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      query.cancel();
-      query.check();
-    }
-  }
-
-  @GuardedBy("lock")
-  private void open() throws DeviceException, UnsupportedException {
-    String none = missing;
-    if (none != null) {
-      throw new UnsupportedException("%s", none);
-    }
-    if (device == null) {
-      device = Driver.open();
-      memory = new DeviceMemory(device);
-    }
-  }
-
-  @GuardedBy("lock")
-  private Device device() {
-    return Objects.requireNonNull(device);
-  }
-
-  @GuardedBy("lock")
-  private DeviceMemory memory() {
-    return Objects.requireNonNull(memory);
-  }
-
-  /** A device that fails is not used again: after some errors nothing on it can be relied on. */
-  @GuardedBy("lock")
-  private String lose(DeviceException e) {
-    String why = "no GPU: " + e.getMessage();
-    missing = why;
-    Device lost = device;
-    device = null;
-    memory = null;
-    if (lost != null) {
-      lost.close();
-    }
-    return why;
-  }
-
   /** Releases the device. Queries must have ended. */
   @Override
   public void close() {
-    lock.lock();
-    try {
-      missing = "no GPU: the engine is closed";
-      if (device != null) {
-        memory().clear();
-        device.close();
-        device = null;
-      }
-    } catch (DeviceException e) {
-      String unused = lose(e); // which closes it too
-    } finally {
-      lock.unlock();
-    }
+    device.close();
   }
 
   /** An attempt to run parts of a plan on the device, and its result. */
@@ -245,7 +161,12 @@ public final class GpuEngine implements AutoCloseable {
     private final Choice choice;
     private final boolean isDryRun;
     private final List<String> done = new ArrayList<>();
-    private final List<String> refused = new ArrayList<>();
+
+    /** Why the first part that was meant for the device is left to the CPU. */
+    private @Nullable UnsupportedException refusal;
+
+    /** The plan's rows, if the device has computed all of them. */
+    private @Nullable Result whole;
 
     /**
      * @param isDryRun whether the parts are only prepared, as if the build sides of joins had no
@@ -257,15 +178,38 @@ public final class GpuEngine implements AutoCloseable {
       this.isDryRun = isDryRun;
     }
 
-    private void succeeded(Device on, String part) {
-      done.add("GPU (" + on.name() + "): " + part);
-      if (!isDryRun) {
-        wasOutOfMemory = false;
-      }
+    String reason() {
+      return refusal == null ? "the device has nothing to do in this plan" : refusal.getMessage();
     }
 
-    String reason() {
-      return refused.isEmpty() ? "no table is grouped or sorted" : refused.getFirst();
+    /** Runs what it can of a whole plan on the device, and returns the rest. */
+    Plan start(Plan plan) {
+      if (Pipeline.isPipeline(plan)) {
+        // The result holds all these rows anyway. Below other operators, the CPU streams them.
+        Plan rest = choice == Choice.GPU || isSelective(plan) ? offload(plan, this::select) : null;
+        return rest != null ? rest : replace(plan);
+      }
+      if (choice == Choice.GPU
+          && plan instanceof Limit limit
+          && Pipeline.isPipeline(limit.input())) {
+        Plan rows = offload(limit.input(), this::filter);
+        return new Limit(
+            rows != null ? rows : replace(limit.input()), limit.offset(), limit.count());
+      }
+      return replace(plan);
+    }
+
+    /**
+     * Whether a pipeline has conditions or joins, and no index or bounds spare most of its work.
+     */
+    private static boolean isSelective(Plan plan) {
+      Scan scan = Pipeline.scan(plan);
+      return (Pipeline.hasJoin(plan) || hasFilter(plan))
+          && CpuEngine.rowsToScan(scan) >= Math.min(ROWS_MIN, scan.table().snapshot().rows());
+    }
+
+    private static boolean hasFilter(Plan plan) {
+      return !Pipeline.scan(plan).filter().equals(Expressions.TRUE);
     }
 
     /** Replaces the parts of a plan that the device computes with their results. */
@@ -319,25 +263,63 @@ public final class GpuEngine implements AutoCloseable {
       };
     }
 
-    private @Nullable Plan group(Aggregate plan) {
-      try {
-        if (!isDryRun && Pipeline.hasJoin(plan.input())) {
-          // Detect unsupported plans before computing the build sides.
-          Aggregation unused = new Aggregation(plan, pipeline(plan.input(), true));
-        }
-        Aggregation groups = new Aggregation(plan, pipeline(plan.input(), isDryRun));
-        return onDevice(
-            query,
-            choice,
-            (device, memory) -> {
-              Plan found = isDryRun ? plan : new Scan("groups", groups.run(device, memory, query));
-              succeeded(device, "groups of " + scanned(plan.input()));
-              return found;
-            });
-      } catch (UnsupportedException e) {
-        refused.add(e.getMessage());
+    /**
+     * Gives an operator to the device.
+     *
+     * @return a plan for its rows, or null if it stays on the CPU
+     */
+    private @Nullable Plan offload(Plan input, Operator operator) {
+      if (!Pipeline.isPipeline(input)
+          || (choice == Choice.AUTO && !isForDevice(Pipeline.scan(input).table()))) {
         return null;
       }
+      long heapBytes = query.memory().used();
+      UnsupportedException why;
+      try {
+        device.prepare(query, choice == Choice.GPU);
+        return operator.run(input);
+      } catch (UnsupportedException e) {
+        why = e;
+      } catch (TableException e) {
+        if (e.reason() != TableException.Reason.MEMORY || choice == Choice.GPU) {
+          throw e;
+        }
+        why = new UnsupportedException(Cause.MEMORY, "the heap has no room for the device's rows");
+      }
+      query.memory().free(query.memory().used() - heapBytes);
+      refusal = refusal == null ? why : refusal;
+      return null;
+    }
+
+    private <T> T run(Task<T> task) throws UnsupportedException {
+      try {
+        T result = device.run(query, choice == Choice.GPU, task);
+        wasOutOfMemory = false;
+        return result;
+      } catch (UnsupportedException e) {
+        if (e.fallback() == Cause.MEMORY) {
+          wasOutOfMemory = true;
+        }
+        throw e;
+      }
+    }
+
+    private Plan succeeded(String part, Plan input, Plan rows) {
+      done.add("GPU (" + device.name() + "): " + part + " of " + Pipeline.scan(input).name());
+      return rows;
+    }
+
+    private @Nullable Plan group(Aggregate plan) {
+      return offload(
+          plan.input(),
+          input -> {
+            Aggregation groups = compile(input, pipeline -> new Aggregation(plan, pipeline));
+            Plan rows =
+                isDryRun
+                    ? plan
+                    : new Scan("groups", run((gpu, memory) -> groups.run(gpu, memory, query)));
+            return succeeded("groups", input, rows);
+          });
     }
 
     private Plan sortOnCpu(Sort sort) {
@@ -345,49 +327,65 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     private @Nullable Plan sort(Sort sort, long offset, long count) {
-      if (!Pipeline.isPipeline(sort.input())) {
-        return null; // What lies below has the more useful reason.
+      return offload(sort.input(), input -> succeeded("sort", input, fetch(sort, offset, count)));
+    }
+
+    private Plan filter(Plan input) throws UnsupportedException {
+      return succeeded("filter", input, fetch(new Sort(input, List.of()), 0, Long.MAX_VALUE));
+    }
+
+    private Plan fetch(Sort sort, long offset, long count) throws UnsupportedException {
+      if (Pipeline.hasJoin(sort.input())) {
+        throw new UnsupportedException("a sort or a limit of joined rows");
       }
-      try {
-        if (Pipeline.hasJoin(sort.input())) {
-          throw new UnsupportedException("a sort of joined rows");
-        }
-        SortedRows rows = new SortedRows(sort, pipeline(sort.input(), isDryRun));
-        int[] numbers =
-            onDevice(
-                query,
-                choice,
-                (device, memory) -> {
-                  int[] found =
-                      isDryRun ? new int[0] : rows.run(device, memory, offset, count, query);
-                  succeeded(device, "sort of " + scanned(sort.input()));
-                  return found;
-                });
-        return isDryRun ? sort : rows.fetch(numbers, query);
-      } catch (UnsupportedException e) {
-        refused.add(e.getMessage());
-        return null;
-      }
+      SortedRows rows = compile(sort.input(), pipeline -> new SortedRows(sort, pipeline));
+      return isDryRun
+          ? sort
+          : rows.fetch(run((gpu, memory) -> rows.run(gpu, memory, offset, count, query)), query);
     }
 
     /**
-     * @param isEmpty whether the build sides of joins are taken to have no rows
+     * Computes all columns on the device, or only which rows are left. The CPU copies strings
+     * faster than it could number them for the device.
      */
-    private Pipeline pipeline(Plan plan, boolean isEmpty) throws UnsupportedException {
-      Scan scan = Pipeline.scan(plan);
-      if (choice == Choice.AUTO && !isForDevice(scan.table())) {
-        throw new UnsupportedException("'%s' has less than %d rows", scan.name(), ROWS_MIN);
+    private Plan select(Plan plan) throws UnsupportedException {
+      boolean isFilter = !Pipeline.hasJoin(plan) && hasFilter(plan);
+      if (isFilter
+          && plan.fields().stream().anyMatch(f -> f.type().storage() == Type.Storage.BYTES)) {
+        return filter(plan);
       }
-      Pipeline.Executor builds =
-          isEmpty
-              ? right -> new Result(right.fields(), List.of())
-              : right -> CpuEngine.execute(right, query);
-      return Pipeline.of(plan, builds, query.memory());
+      Projection projection;
+      try {
+        projection = compile(plan, pipeline -> new Projection(plan, pipeline));
+      } catch (UnsupportedException e) {
+        if (!isFilter) {
+          throw e;
+        }
+        return filter(plan);
+      }
+      if (!isDryRun) {
+        whole = run((gpu, memory) -> projection.run(gpu, memory, query));
+      }
+      return succeeded("rows", plan, plan);
     }
 
-    private static String scanned(Plan plan) throws UnsupportedException {
-      return Pipeline.scan(plan).name()
-          + (Pipeline.hasJoin(plan) ? ", unless a join finds more than one row" : "");
+    /** Detects unsupported plans before it computes the build sides of their joins. */
+    private <T> T compile(Plan plan, Compiler<T> compiler) throws UnsupportedException {
+      T dry =
+          compiler.compile(
+              Pipeline.of(plan, right -> new Result(right.fields(), List.of()), query.memory()));
+      return isDryRun || !Pipeline.hasJoin(plan)
+          ? dry
+          : compiler.compile(
+              Pipeline.of(plan, right -> CpuEngine.execute(right, query), query.memory()));
     }
+  }
+
+  private interface Operator {
+    Plan run(Plan input) throws UnsupportedException;
+  }
+
+  private interface Compiler<T> {
+    T compile(Pipeline pipeline) throws UnsupportedException;
   }
 }

@@ -52,7 +52,8 @@ record Lookup(
   /**
    * @param rows the number of rows in the column
    */
-  static Lookup of(Expression e, ColumnSource source, long rows) throws UnsupportedException {
+  static Lookup of(Expression e, ColumnSource source, long rows, MemoryTracker memory)
+      throws UnsupportedException {
     long range = source.high() - source.low();
     if (source.isText()
         ? source.texts() > Math.max(TEXTS_MAX, rows / ROWS_OF_A_TEXT)
@@ -60,7 +61,8 @@ record Lookup(
             || (source.low() <= source.high() && (range < 0 || range >= RANGE_MAX))) {
       throw new UnsupportedException("a function of a column with too many different values");
     }
-    return new Maker(e, source).make();
+    memory.take(Long.BYTES * source.texts());
+    return new Maker(e, source, memory).make();
   }
 
   /** Computes the tables one after the other. */
@@ -73,16 +75,13 @@ record Lookup(
     private long least = Long.MAX_VALUE;
     private long most = Long.MIN_VALUE;
 
-    Maker(Expression e, ColumnSource source) {
+    Maker(Expression e, ColumnSource source, MemoryTracker memory) {
       Type type = source.type();
       evaluator =
           Evaluator.of(
               Rewriter.rewrite(e, part -> part instanceof Input ? new Input(0, type) : part));
       this.source = source;
-      texts =
-          e.type().storage() == Type.Storage.BYTES
-              ? new StringTable(MemoryTracker.unlimited())
-              : null;
+      texts = e.type().storage() == Type.Storage.BYTES ? new StringTable(memory) : null;
     }
 
     Lookup make() throws UnsupportedException {
@@ -108,9 +107,11 @@ record Lookup(
         isNullable |= source.isNullable() && ofNull[0] == NOTHING;
         return new Lookup(low, tables, ofNull[0], isNullable, texts, least, most);
       } catch (TableException e) {
+        if (e.reason() == TableException.Reason.MEMORY) {
+          throw e;
+        }
         // The failing value may not occur in any row.
-        throw new UnsupportedException(
-            "an expression that may fail: %s", String.valueOf(e.getMessage()));
+        throw new UnsupportedException("an expression that may fail for some value");
       }
     }
 

@@ -23,8 +23,7 @@ record Packing(Device device, DeviceMemory memory, boolean isDelta, long start) 
 
     int bits = Packed.bits(bounds[0], bounds[1]);
     long[] words = new long[Packed.words(size, bits)];
-    long to = memory.allocate(8L * words.length);
-    device.fill(to, 0, 8L * words.length);
+    long to = memory.filled(8L * words.length, 0);
     device.launch("packBits", device.blocks(size), 0, pack.putLong(bits).putLong(to).flip());
     device.download(to, words);
     return new Packed(size, bounds[0], bits, words);

@@ -1,15 +1,17 @@
 package io.hydrion.table.gpu;
 
 import io.hydrion.table.RowGroup;
+import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.encoding.Layout;
 import io.hydrion.table.gpu.Program.Column;
 import io.hydrion.table.gpu.Program.Operation;
-import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.util.SeededHash;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +30,6 @@ final class Pass {
 
   private static final int QUERY_BYTES = 19 * 8 + CELLS_MAX + 16 * Program.CODE_MAX;
   static final int COLUMN_LONGS = 9;
-  private static final int FULL = 1;
 
   private static final long SEED = SeededHash.newSeed();
 
@@ -47,35 +48,62 @@ final class Pass {
   private final long joins;
   private final int tiles;
 
-  Pass(Device device, DeviceMemory memory, Pipeline pipeline, Program program)
+  /** The most rows that one row of the table becomes in the joins. */
+  private long matches = 1;
+
+  Pass(Device device, DeviceMemory memory, Pipeline pipeline, Program program, Query query)
       throws DeviceException, UnsupportedException {
     this.device = device;
     this.memory = memory;
     this.pipeline = pipeline;
     this.program = program;
     failure = memory.allocate(8);
-    groups = memory.upload(groups());
+    groups = groups(query);
     List<RowGroup> rowGroups = pipeline.rowGroups();
-    table = columns(program.table(), rowGroups.size(), pipeline.scan().table().isPinned());
-    built = columns(program.built(), 1, false);
+    table = columns(program.table(), rowGroups.size(), pipeline.scan().table().isPinned(), query);
+    built = columns(program.built(), 1, false, query);
     joins = joins();
     int largest = rowGroups.stream().mapToInt(RowGroup::size).max().orElse(0);
     tiles = (largest + Scratch.ROWS - 1) / Scratch.ROWS;
   }
 
-  private long[] groups() throws DeviceException {
+  /** The most rows that the pipeline can yield. */
+  long rowsMax() {
+    return pipeline.rows() * matches;
+  }
+
+  private long groups(Query query) throws DeviceException {
     List<RowGroup> all = pipeline.rowGroups();
+    IdentityHashMap<Object, Long> addresses =
+        memory.load(all.stream().<Object>map(RowGroup::deleted).toList(), false, query::check);
     long[] to = new long[3 * all.size()];
     for (int i = 0; i < all.size(); i++) {
       RowGroup group = all.get(i);
       to[3 * i] = group.size();
       to[3 * i + 1] = (long) i * RowGroup.ROWS;
-      to[3 * i + 2] = group.deleted().length == 0 ? 0 : memory.addressOf(group.deleted(), false);
+      to[3 * i + 2] = address(addresses, group.deleted());
     }
-    return to;
+    return memory.upload(to);
   }
 
-  private long columns(List<Column> columns, int layouts, boolean isPinned) throws DeviceException {
+  private static long address(IdentityHashMap<Object, Long> addresses, @Nullable Object array) {
+    return array == null ? 0 : Objects.requireNonNull(addresses.get(array));
+  }
+
+  private long columns(List<Column> columns, int layouts, boolean isPinned, Query query)
+      throws DeviceException {
+    // Column by column: arrays that share a batch are used, and evicted, together.
+    List<Object> arrays = new ArrayList<>();
+    for (Column column : columns) {
+      for (Layout layout : column.source().layouts()) {
+        arrays.add(layout.data());
+        arrays.add(layout.nulls());
+        if (layout.more() != null) {
+          arrays.add(layout.more());
+        }
+      }
+    }
+    IdentityHashMap<Object, Long> addresses = memory.load(arrays, isPinned, query::check);
     long[] to = new long[COLUMN_LONGS * columns.size() * layouts];
     int at = 0;
     for (int i = 0; i < layouts; i++) {
@@ -84,9 +112,9 @@ final class Pass {
         to[at] = layout.encoding().ordinal();
         to[at + 1] = layout.bits();
         to[at + 2] = layout.base();
-        to[at + 3] = memory.addressOf(layout.data(), isPinned);
-        to[at + 4] = layout.more() == null ? 0 : memory.addressOf(layout.more(), isPinned);
-        to[at + 5] = layout.nulls().length == 0 ? 0 : memory.addressOf(layout.nulls(), isPinned);
+        to[at + 3] = address(addresses, layout.data());
+        to[at + 4] = address(addresses, layout.more());
+        to[at + 5] = address(addresses, layout.nulls());
         Lookup lookup = column.lookup();
         if (lookup != null) {
           to[at + 6] = addresses(lookup)[Math.min(i, lookup.tables().size() - 1)];
@@ -127,33 +155,34 @@ final class Pass {
 
   private long joins() throws DeviceException, UnsupportedException {
     List<Pipeline.Build> builds = pipeline.builds();
-    long[] to = new long[4 * builds.size()];
+    long[] to = new long[5 * builds.size()];
     for (int i = 0; i < builds.size(); i++) {
       Pipeline.Build build = builds.get(i);
-      long slots = slots(2L * build.keys().length);
-      long keys = memory.allocate(8 * slots);
-      long rows = memory.allocate(8 * slots);
-      device.fill(keys, -1, 8 * slots);
+      int size = build.keys().length;
+      long slots = slots(2L * size);
+      long keys = memory.filled(8 * slots, -1);
+      long rows = memory.filled(8 * slots, -1);
+      long next = memory.allocate(4L * size);
+      long repeats = memory.filled(8, 0);
       device.fill(failure, 0, 8);
-      ByteBuffer arguments = Structure.buffer(7 * 8);
-      arguments.putLong(memory.upload(build.keys())).putLong(build.keys().length);
-      arguments
-          .putLong(keys)
-          .putLong(rows)
-          .putLong(slots - 1)
-          .putLong(failure)
-          .putLong(SEED)
-          .flip();
-      device.launch("buildJoin", device.blocks(build.keys().length), 0, arguments);
-      int failed = failure();
-      boolean needsUnique = build.kind() == JoinKind.INNER || build.kind() == JoinKind.LEFT;
-      if (failed == FULL || (failed > FULL && needsUnique)) {
-        throw new UnsupportedException("a join that finds more than one row");
+      ByteBuffer arguments = Structure.buffer(10 * 8);
+      arguments.putLong(memory.upload(build.keys())).putLong(size).putLong(keys).putLong(rows);
+      arguments.putLong(next).putLong(memory.filled(4 * slots, 0)).putLong(repeats);
+      arguments.putLong(slots - 1).putLong(failure).putLong(SEED).flip();
+      device.launch("buildJoin", device.blocks(size), 0, arguments);
+      if (read(failure) != 0) {
+        throw new UnsupportedException("keys that collide too often");
       }
-      to[4 * i] = keys;
-      to[4 * i + 1] = rows;
-      to[4 * i + 2] = slots - 1;
-      to[4 * i + 3] = build.kind().ordinal();
+      long most = build.keepsAllMatches() ? read(repeats) + 1 : 1;
+      matches *= most;
+      if (matches > Pipeline.MATCHES_MAX || rowsMax() > pipeline.rowsMax()) {
+        throw new UnsupportedException("joins that may find %d matches for a row", matches);
+      }
+      to[5 * i] = keys;
+      to[5 * i + 1] = rows;
+      to[5 * i + 2] = most > 1 ? next : 0;
+      to[5 * i + 3] = slots - 1;
+      to[5 * i + 4] = build.kind().ordinal();
     }
     return memory.upload(to);
   }
@@ -163,10 +192,10 @@ final class Pass {
     return Math.max(64, Long.highestOneBit(Math.max(1, wanted - 1)) * 2);
   }
 
-  private int failure() throws DeviceException {
+  private long read(long address) throws DeviceException {
     long[] value = new long[1];
-    device.download(failure, value);
-    return (int) value[0];
+    device.download(address, value);
+    return value[0];
   }
 
   /** The location of the groups that the kernel has computed. */
@@ -188,11 +217,7 @@ final class Pass {
     reset.putLong(to).putLong(size).putLong(cells.size());
     putKinds(reset, cells);
     device.launch("resetCells", device.blocks(size), 0, reset.flip());
-    long keys = 0;
-    if (isHashed) {
-      keys = memory.allocate(8 * slots);
-      device.fill(keys, -1, 8 * slots);
-    }
+    long keys = isHashed ? memory.filled(8 * slots, -1) : 0;
     ByteBuffer query = begin();
     query.putLong(to).putLong(cells.size()).putLong(slots).putLong(slots <= FEW ? 1 : 0);
     query.putLong(keys).putLong(0).putLong(0).putLong(0).putLong(0);
@@ -224,27 +249,42 @@ final class Pass {
     long rows = (long) pipeline.rowGroups().size() * tiles * Scratch.ROWS;
     device.launch(
         isShared ? "queryShared" : "queryGlobal", device.blocks(rows), sharedBytes, query.flip());
-    return failure() == 0;
+    return read(failure) == 0;
   }
 
-  /** Row numbers and their sort keys, on the device. */
-  record Emitted(long keys, long rows, long size) {}
+  /** What EMIT and STORE have written, on the device. */
+  record Emitted(long keys, long rows, long cells, long size) {}
 
-  /** Runs a program that ends with EMIT. */
-  Emitted emit() throws DeviceException {
-    long room = Math.max(1, pipeline.rows());
+  /**
+   * Runs a program with an EMIT.
+   *
+   * @param room for how many rows; with 0 they are only counted
+   * @param width the cells of a row, for STORE
+   */
+  Emitted emit(long room, int width) throws DeviceException {
     long keys = memory.allocate(8 * room);
     long rows = memory.allocate(4 * room + 4);
-    long emitted = memory.allocate(8);
-    device.fill(emitted, 0, 8);
+    long cells = memory.filled(8 * room * width, 0);
+    long emitted = memory.filled(8, 0);
     ByteBuffer query = begin();
-    query.putLong(0).putLong(0).putLong(0).putLong(0).putLong(0);
+    query.putLong(cells).putLong(width).putLong(0).putLong(0).putLong(0);
     query.putLong(keys).putLong(rows).putLong(emitted).putLong(room);
     boolean isWhole = run(query, List.of(), false, 0);
-    assert isWhole : "only groups can lack room";
-    long[] size = new long[1];
-    device.download(emitted, size);
-    return new Emitted(keys, rows, size[0]);
+    long size = read(emitted);
+    if (!isWhole || size < 0 || size > (room == 0 ? rowsMax() : room)) {
+      throw new DeviceException(DeviceException.Kind.FAILURE, "a kernel has miscounted its rows");
+    }
+    return new Emitted(keys, rows, cells, size);
+  }
+
+  /** Copies emitted rows in the order of their keys, and returns the address of their cells. */
+  long gather(Emitted all, int width, long keysMax) throws DeviceException {
+    long size = all.size * width;
+    long to = memory.allocate(8 * size);
+    ByteBuffer gather = Structure.buffer(5 * 8);
+    gather.putLong(all.cells).putLong(sort(all, keysMax)).putLong(to).putLong(size).putLong(width);
+    device.launch("gatherRows", device.blocks(size), 0, gather.flip());
+    return to;
   }
 
   /**

@@ -31,13 +31,16 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A table, and the steps applied to each of its rows: conditions, and joins that find one row at
- * most. This is what one pass of a kernel computes. Expressions refer to sources: first the columns
- * of the table, then those of the build sides.
+ * A table, and the steps applied to each of its rows: conditions and joins. This is what one pass
+ * of a kernel computes. Expressions refer to sources: first the columns of the table, then those of
+ * the build sides.
  */
 final class Pipeline implements Program.Sources {
   /** The maximum number of joins; kernels keep the matched row of each. */
   private static final int JOINS_MAX = 4;
+
+  /** The most rows that joins may make of one: a kernel can't be cancelled while it visits them. */
+  static final int MATCHES_MAX = 1024;
 
   /** Computes the rows of a build side. */
   interface Executor {
@@ -56,7 +59,11 @@ final class Pipeline implements Program.Sources {
    *
    * @param keys a number for each, made of digits; none is negative
    */
-  record Build(JoinKind kind, List<Digit> digits, long[] keys) {}
+  record Build(JoinKind kind, List<Digit> digits, long[] keys) {
+    boolean keepsAllMatches() {
+      return kind == JoinKind.INNER || kind == JoinKind.LEFT;
+    }
+  }
 
   private final Executor executor;
   private final MemoryTracker memory;
@@ -85,15 +92,9 @@ final class Pipeline implements Program.Sources {
     return new Pipeline(plan, executor, memory);
   }
 
-  /** Returns the table scan that feeds a plan; throws if the plan is not a pipeline. */
-  static Scan scan(Plan plan) throws UnsupportedException {
-    return switch (plan) {
-      case Scan scan -> scan;
-      case Filter filter -> scan(filter.input());
-      case Project project -> scan(project.input());
-      case Join join -> scan(join.left());
-      default -> throw new UnsupportedException("rows that do not come from a table");
-    };
+  /** The table scan that feeds a plan, which must be a pipeline. */
+  static Scan scan(Plan plan) {
+    return plan instanceof Scan scan ? scan : scan(plan.inputs().getFirst());
   }
 
   static boolean isPipeline(Plan plan) {
@@ -132,6 +133,22 @@ final class Pipeline implements Program.Sources {
 
   long rows() {
     return snapshot.rows();
+  }
+
+  /** The most rows that joins may yield; {@link Pass} refuses more. */
+  long rowsMax() {
+    return builds.stream().anyMatch(Build::keepsAllMatches)
+        ? Math.max(rows(), Math.min(rows() * MATCHES_MAX, Integer.MAX_VALUE))
+        : rows();
+  }
+
+  /** A bound for the numbers of the table's rows, which EMIT writes as ints. */
+  long rowNumbers() throws UnsupportedException {
+    long numbers = (long) rowGroups().size() * RowGroup.ROWS;
+    if (numbers > Integer.MAX_VALUE) {
+      throw new UnsupportedException("too many row groups");
+    }
+    return numbers;
   }
 
   List<Build> builds() {
@@ -251,6 +268,11 @@ final class Pipeline implements Program.Sources {
         }
       }
     }
+  }
+
+  @Override
+  public MemoryTracker memory() {
+    return memory;
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.hydrion.table.gpu;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Decimals;
 import io.hydrion.table.data.Doubles;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.StringTable;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Type.Kind;
@@ -74,7 +75,8 @@ final class Program {
     LEAST,
     GREATEST,
     COUNT,
-    EMIT
+    EMIT,
+    STORE
   }
 
   /** The maximum numbers of instructions (16 bytes each) and of pending operands. */
@@ -113,6 +115,9 @@ final class Program {
   /** The columns that expressions name. */
   interface Sources {
     ColumnSource get(int column) throws UnsupportedException;
+
+    /** Counts what is computed from them. */
+    MemoryTracker memory();
   }
 
   /** One component of a key. Its possible values are numbered from 0, with NULL last. */
@@ -348,7 +353,7 @@ final class Program {
     ColumnSource source = sources.get(inputs[0]);
     Column column = lookups.get(e);
     if (column == null) {
-      column = new Column(source, Lookup.of(e, source, rows));
+      column = new Column(source, Lookup.of(e, source, rows, sources.memory()));
       lookups.put(e, column);
     }
     load(column);

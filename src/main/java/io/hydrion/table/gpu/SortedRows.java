@@ -16,8 +16,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Sorts the rows of a table. The device filters and sorts them and returns only their numbers; the
- * CPU engine then fetches their values.
+ * Filters the rows of a table, and sorts them if there are keys. The device returns only their
+ * numbers; the CPU engine then fetches their values.
  */
 final class SortedRows {
   private static final int GROUP_WORDS = RowGroup.ROWS / Long.SIZE;
@@ -26,21 +26,24 @@ final class SortedRows {
   private final Pipeline pipeline;
   private final Program program;
   private final long keys;
+  private final int words;
 
   SortedRows(Sort sort, Pipeline pipeline) throws UnsupportedException {
     this.sort = sort;
     this.pipeline = pipeline;
-    if (sort.fields().isEmpty() || sort.fields().size() > Schema.COLUMNS_MAX) {
+    boolean fits = !sort.fields().isEmpty() && sort.fields().size() <= Schema.COLUMNS_MAX;
+    if (!fits && !sort.keys().isEmpty()) {
       throw new UnsupportedException("a sort of %d columns", sort.fields().size());
     }
-    if (pipeline.rowGroups().size() > Integer.MAX_VALUE / RowGroup.ROWS) {
-      throw new UnsupportedException("a sort of too many row groups");
-    }
+    words = (int) (pipeline.rowNumbers() / Long.SIZE);
     program = new Program(pipeline, pipeline.rows());
     pipeline.compile(program);
     List<SortKey> by = new ArrayList<>();
     for (SortKey key : sort.keys()) {
       by.add(new SortKey(pipeline.resolve(key.value()), key.descending(), key.nullsFirst()));
+    }
+    if (by.isEmpty()) {
+      program.emit(Operation.CONSTANT, 0, 0);
     }
     keys = program.sortKey(by);
     program.emit(Operation.EMIT, 0, 0);
@@ -49,8 +52,8 @@ final class SortedRows {
   /** The numbers of a range of the sorted rows. */
   int[] run(Device device, DeviceMemory memory, long offset, long count, Query query)
       throws DeviceException, UnsupportedException {
-    Pass pass = new Pass(device, memory, pipeline, program);
-    Pass.Emitted all = pass.emit();
+    Pass pass = new Pass(device, memory, pipeline, program, query);
+    Pass.Emitted all = pass.emit(pipeline.rows(), 0);
     int size = (int) Math.clamp(all.size() - offset, 0, count);
     if (size == 0) {
       return new int[0];
@@ -64,9 +67,11 @@ final class SortedRows {
     return rows;
   }
 
-  /** A plan that returns the rows with these numbers, in this order. Overwrites the numbers. */
+  /**
+   * A plan that returns the rows with these numbers: in this order, or without keys in that of the
+   * table. Overwrites the numbers.
+   */
   Plan fetch(int[] rows, Query query) {
-    int words = pipeline.rowGroups().size() * GROUP_WORDS;
     query.memory().take(20L * words);
     long[] wanted = new long[words];
     for (int row : rows) {
@@ -76,13 +81,16 @@ final class SortedRows {
     for (int i = 0; i < words; i++) {
       before[i + 1] = before[i] + Long.bitCount(wanted[i]);
     }
+    Plan stored = Pipeline.withScan(sort.input(), scanOf(wanted, before));
+    if (sort.keys().isEmpty()) {
+      return stored;
+    }
     // Encoded columns are read fastest in stored order, so each number becomes a position in that
     // order.
     for (int i = 0; i < rows.length; i++) {
       int word = rows[i] / Long.SIZE;
       rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));
     }
-    Plan stored = Pipeline.withScan(sort.input(), scanOf(wanted, before));
     ResultTableBuilder sorted = new ResultTableBuilder(sort.fields(), query.memory());
     CpuEngine.executeInOrder(stored, rows, query).pages().forEach(sorted::add);
     return new Scan("sorted", sorted.build());

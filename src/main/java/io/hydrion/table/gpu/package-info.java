@@ -2,7 +2,7 @@
  * Executes parts of plans on an NVIDIA GPU: {@link io.hydrion.table.gpu.GpuEngine} replaces the
  * parts that it can compute there with their results, and leaves the rest to the CPU engine. The
  * kernels are in {@code gpu/} at the root of the repository. A device serves one query at a time,
- * whose thread holds the engine's lock.
+ * whose thread holds the lock of {@link io.hydrion.table.gpu.SharedDevice}.
  */
 @NullMarked
 package io.hydrion.table.gpu;

@@ -1,6 +1,5 @@
 package io.hydrion.table.service;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.table.cpu.Query;
@@ -17,7 +16,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.Nullable;
 
 /** The threads, the memory and the GPU for queries, created by the first query. Thread-safe. */
 public final class TableService implements AutoCloseable {
@@ -46,13 +44,13 @@ public final class TableService implements AutoCloseable {
   private final MemoryTracker memory;
   private final ThreadPoolExecutor pool;
 
-  @GuardedBy("this")
-  private @Nullable GpuEngine gpu;
+  private final GpuEngine gpu;
 
   public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim) {
     this.reclaim = reclaim;
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;
+    gpu = new GpuEngine(clock);
     this.budget = budget;
     pool =
         new ThreadPoolExecutor(
@@ -83,11 +81,7 @@ public final class TableService implements AutoCloseable {
 
   /** The engine that executes queries; it looks for a GPU when a query could first use one. */
   public GpuEngine gpu() {
-    synchronized (this) {
-      GpuEngine created = gpu == null ? new GpuEngine() : gpu;
-      gpu = created;
-      return created;
-    }
+    return gpu;
   }
 
   /** Creates a query whose timeout starts now, and that shares its memory with all others. */
@@ -165,10 +159,6 @@ public final class TableService implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    synchronized (this) {
-      if (gpu != null) {
-        gpu.close();
-      }
-    }
+    gpu.close();
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.table.gpu;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.testing.TestEffort;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -10,6 +11,7 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.foreign.ValueLayout;
+import java.lang.invoke.MethodHandle;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,6 +45,10 @@ final class CudaDriver {
       Path emulator = build();
       System.load(emulator.toString());
       folder = emulator.getParent();
+      long seed =
+          Long.getLong("hydrion.gpu.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
+      System.out.println("CudaDriver seed " + seed);
+      setSeed(seed);
     }
     System.setProperty("org.bytedeco.javacpp.platform.preloadpath", folder.toString());
     System.setProperty(Driver.FOLDER, folder.toString());
@@ -64,15 +70,44 @@ final class CudaDriver {
   }
 
   /** Gives the emulated device less memory, or more. */
-  @SuppressWarnings("restricted")
-  static void setMemory(long bytes) throws Throwable {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment function =
-          SymbolLookup.libraryLookup(NAME, arena).findOrThrow("emulatorSetMemory");
-      Linker.nativeLinker()
-          .downcallHandle(function, FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG))
-          .invokeExact(bytes);
+  static void setMemory(long bytes) {
+    set("emulatorSetMemory", bytes);
+  }
+
+  static void setProcessors(int processors) {
+    set("emulatorSetProcessors", processors);
+  }
+
+  /** Decides the order of the emulator's threads and blocks. */
+  static void setSeed(long seed) {
+    set("emulatorSetSeed", seed);
+  }
+
+  private static void set(String name, long value) {
+    try {
+      function(name, FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG)).invokeExact(value);
+    } catch (Throwable e) {
+      throw new LinkageError(name, e);
     }
+  }
+
+  /** Breaks a kernel, an atomic function or a function of the driver, and repairs all others. */
+  static void setBroken(String name) throws Throwable {
+    try (Arena arena = Arena.ofConfined()) {
+      function("emulatorBreak", FunctionDescriptor.ofVoid(ValueLayout.ADDRESS))
+          .invokeExact(arena.allocateFrom(name));
+    }
+  }
+
+  /** What a function of the emulator has counted. */
+  static long count(String name) throws Throwable {
+    return (long) function(name, FunctionDescriptor.of(ValueLayout.JAVA_LONG)).invokeExact();
+  }
+
+  @SuppressWarnings("restricted")
+  private static MethodHandle function(String name, FunctionDescriptor type) {
+    MemorySegment address = SymbolLookup.libraryLookup(NAME, Arena.global()).findOrThrow(name);
+    return Linker.nativeLinker().downcallHandle(address, type);
   }
 
   private static boolean hasCompiler() {

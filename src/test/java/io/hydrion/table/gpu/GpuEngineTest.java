@@ -15,6 +15,7 @@ import io.hydrion.table.TableTest;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
@@ -36,13 +37,17 @@ import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.PlanTest;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.function.LongUnaryOperator;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -62,7 +67,7 @@ class GpuEngineTest {
   @BeforeAll
   static void start() {
     CudaDriver.install();
-    engine = new GpuEngine();
+    engine = new GpuEngine(Clock.system());
   }
 
   @AfterAll
@@ -179,14 +184,148 @@ class GpuEngineTest {
     }
   }
 
+  private static Plan join(Plan left, JoinKind kind, String key, int rows, LongUnaryOperator keys) {
+    Plan all = new Scan("u", numbers(rows, keys));
+    String name = "k" + left.fields().size();
+    Plan right = new Project(all, List.of(all.column("k"), all.column("x")), List.of(name, "v"));
+    return Plan.Join.on(left, right, kind, List.of(key), List.of(name));
+  }
+
+  private static Plan filter(Plan input, String condition) {
+    return new Filter(input, ExpressionParser.parse(condition, input::column));
+  }
+
+  @ParameterizedTest
+  @EnumSource(JoinKind.class)
+  void joins_withSeveralMatches(JoinKind kind) {
+    Plan left = new Scan("t", numbers(3000, i -> i % 70));
+    Plan join = join(left, kind, "k", 200, i -> i * i % 97);
+    assertSame(groups(join, "k"));
+    assertSame(join);
+    Plan twice = join(filter(join, "x > 0"), JoinKind.LEFT, "k", 100, i -> i / 3);
+    assertSame(twice);
+    if (kind == JoinKind.LEFT) {
+      assertSame(join(filter(join, "v > x"), JoinKind.INNER, "k4", 100, i -> i / 3));
+    }
+  }
+
+  /** The sum of each value fits into 64 bits, and that of their matches does not. */
   @Test
-  void joinWithARepeatedKey_isLeftToTheOtherEngine() {
-    Plan left = new Scan("t", numbers(100, i -> i % 7));
-    Plan right = new Project(left, List.of(left.column("k")), List.of("other"));
-    Plan join = Plan.Join.on(left, right, JoinKind.INNER, List.of("k"), List.of("other"));
+  void joins_withSeveralMatches_doNotOverflowSums() {
+    Plan left = new Scan("t", numbers(2, i -> 1));
+    Plan join = join(left, JoinKind.INNER, "k", 100, i -> 1);
+    Expression large = ExpressionParser.parse("k * 1152921504606846976", join::column);
+    assertSame(
+        new Aggregate(join, List.of(), List.of(AggregateCall.of(Kind.AVG, large)), List.of("a")));
+  }
+
+  @Test
+  void joins_withTooManyMatches_areLeftToTheCpu() {
+    Plan left = new Scan("t", numbers(3000, i -> i % 7));
+    Plan join = join(left, JoinKind.LEFT, "k", 2200, i -> 1);
     assertThatThrownBy(() -> engine.execute(groups(join), Query.unlimited(), Choice.GPU))
-        .hasMessage("DEVICE GPU: a join that finds more than one row");
-    assertSame(groups(Plan.Join.on(left, right, JoinKind.SEMI, List.of("k"), List.of("other"))));
+        .hasMessage("DEVICE GPU: joins that may find 2000 matches for a row");
+    assertSame(groups(join(left, JoinKind.SEMI, "k", 2200, i -> 1)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2049, RowGroup.ROWS + 1})
+  void filtersAndProjections_keepTheOrderOfTheTable(int rows) {
+    Plan some = filter(new Scan("t", numbers(rows, i -> i % 50)), "x > 0 OR k IS NULL");
+    assertSameOrder(some);
+    assertSameOrder(new Limit(some, 5, 100));
+    // For the last two, the device only filters.
+    for (String text : List.of("x * 2 + k", "d / k", "CAST(k AS TEXT)", "SQRT(d)")) {
+      Expression value = ExpressionParser.parse(text, some::column);
+      Plan plan = new Project(some, List.of(value, some.column("id")), List.of("v", "id"));
+      assertSameOrder(plan);
+      assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
+          .endsWith(text.contains("(") ? "): filter of t" : "): rows of t");
+    }
+  }
+
+  @Test
+  void auto_filtersOnTheDevice_unlessTheCpuReadsLess() {
+    Plan scan = pinnedScan(50_000);
+    assertThat(engine.explain(filter(scan, "x > 0"), Query.unlimited(), Choice.AUTO))
+        .endsWith("): rows of p");
+    for (Plan plan :
+        List.of(scan, filter(scan, "id < 0"), new Limit(filter(scan, "x > 0"), 0, 1))) {
+      assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO)).startsWith("CPU: ");
+    }
+  }
+
+  @Test
+  void auto_needsNoMoreHeapThanTheCpu() {
+    Plan join = join(pinnedScan(100), JoinKind.LEFT, "k", 20_000, i -> i);
+    assertSame(join); // after the self-test
+    long before = engine.status().fallbacks().get(GpuStatus.Cause.MEMORY);
+    long least = 1 << 16;
+    while (!fits(join, least, Choice.CPU)) {
+      least += least / 50;
+    }
+    for (long bytes = least; bytes < 2 * least; bytes += least / 10) {
+      assertThat(fits(join, bytes, Choice.AUTO)).as("%d bytes", bytes).isTrue();
+    }
+    assertThat(engine.status().fallbacks().get(GpuStatus.Cause.MEMORY)).isGreaterThan(before);
+  }
+
+  private static boolean fits(Plan plan, long bytes, Choice choice) {
+    try {
+      Query query = new Query(Runnable::run, 1, bytes, Long.MAX_VALUE, Clock.system());
+      return engine.execute(plan, query, choice).rows() > 0;
+    } catch (TableException e) {
+      assertThat(e.reason()).isEqualTo(TableException.Reason.MEMORY);
+      return false;
+    }
+  }
+
+  @Test
+  void columns_areUploadedInBatches_andFreedWhenLittleOfOneIsLeft() throws Throwable {
+    assumeTrue(CudaDriver.isEmulated(), "the emulator counts");
+    long copies = CudaDriver.count("emulatorCopies");
+    long used = CudaDriver.count("emulatorUsedBytes");
+    List<Object> arrays =
+        LongStream.range(0, 1000)
+            .<Object>mapToObj(i -> LongStream.range(i, i + 1001).toArray())
+            .toList();
+    CudaDriver.setMemory(used + (9 << 20)); // the cache has room for three quarters of them
+    try (Device device = Driver.open()) {
+      DeviceMemory memory = new DeviceMemory(device);
+      IdentityHashMap<Object, Long> addresses = memory.load(arrays, false, () -> {});
+      assertThat(CudaDriver.count("emulatorCopies") - copies).isEqualTo(2);
+      for (Object array : arrays) {
+        long[] copy = new long[1001];
+        device.download(Objects.requireNonNull(addresses.get(array)), copy);
+        assertThat(copy).isEqualTo(array);
+      }
+      memory.endQuery();
+      assertThat(CudaDriver.count("emulatorUsedBytes") - used)
+          .isEqualTo(memory.columnBytes())
+          .isLessThanOrEqualTo(Device.BATCH_BYTES);
+      memory.clear();
+      assertThat(CudaDriver.count("emulatorUsedBytes")).isEqualTo(used);
+    } finally {
+      CudaDriver.setMemory(1L << 32);
+    }
+  }
+
+  /** Rows with equal keys come in the order in which their warps have run. */
+  @Test
+  void emulator_shufflesBlocksAndWarps_byItsSeed() {
+    assumeTrue(CudaDriver.isEmulated(), "the emulator has a seed");
+    Plan scan = new Scan("t", numbers(8 * Scratch.ROWS, i -> 0));
+    Plan first = new Limit(new Sort(scan, List.of(SortKey.ascending(scan.column("k")))), 0, 1);
+    assertSame(pinned(1)); // after the self-test
+    List<Long> ids = new ArrayList<>();
+    for (int i = 0; i < 12; i++) {
+      CudaDriver.setSeed(1000 + i % 6);
+      Result row = engine.execute(first, Query.unlimited(), Choice.GPU);
+      ids.add(row.pages().getFirst().columns().get(3).longs()[0]);
+    }
+    assertThat(ids.subList(6, 12)).isEqualTo(ids.subList(0, 6));
+    assertThat(ids.stream().map(id -> id / Scratch.ROWS).distinct()).hasSizeGreaterThan(1);
+    assertThat(ids.stream().map(id -> id % Device.BLOCK / 32).distinct()).hasSizeGreaterThan(1);
   }
 
   @Test
@@ -258,8 +397,8 @@ class GpuEngineTest {
   }
 
   private static Plan count(Plan input, String condition) {
-    Plan rows = new Filter(input, ExpressionParser.parse(condition, input::column));
-    return new Aggregate(rows, List.of(), List.of(AggregateCall.count()), List.of("n"));
+    return new Aggregate(
+        filter(input, condition), List.of(), List.of(AggregateCall.count()), List.of("n"));
   }
 
   @Test
@@ -302,14 +441,18 @@ class GpuEngineTest {
         .matches("GPU \\(.+\\): groups of t");
   }
 
-  private static Plan pinned(int rows) {
+  static Plan pinned(int rows) {
+    return groups(pinnedScan(rows), "k");
+  }
+
+  private static Plan pinnedScan(int rows) {
     Table table = numbers(rows, i -> i % 3);
     Table.Successor version = Table.empty(NUMBERS).next();
     version.pin(true);
     for (RowGroup group : table.snapshot().groups()) {
       version.insert(group.size(), group.segments());
     }
-    return groups(new Scan("p", version.finish()), "k");
+    return new Scan("p", version.finish());
   }
 
   @Test
@@ -324,6 +467,7 @@ class GpuEngineTest {
   void deviceWithoutRoom_isUsedAgainWhenThereIsSome() throws Throwable {
     assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
     Plan plan = pinned(50_000);
+    assertSame(pinned(1)); // after the self-test
     CudaDriver.setMemory(100_000);
     assertThatThrownBy(() -> engine.execute(plan, Query.unlimited(), Choice.GPU))
         .hasMessage("DEVICE GPU: cuMemAlloc failed: the device is out of memory");
@@ -369,15 +513,17 @@ class GpuEngineTest {
     int compared = 0;
     for (int i = 0; i < PLANS; i++) {
       Plan plan =
-          random.nextBoolean()
-              ? plans.plan(1 + random.nextInt(4))
-              : plans.aggregate(onePass(plans, random));
+          switch (random.nextInt(4)) {
+            case 0 -> plans.aggregate(onePass(plans, random));
+            case 1 -> onePass(plans, random);
+            default -> plans.plan(1 + random.nextInt(4));
+          };
       compared += compare(plan, interpreter, seed, refused) ? 1 : 0;
     }
     return compared;
   }
 
-  /** Conditions and joins with unique keys, one behind the other. */
+  /** Conditions and joins, one behind the other. */
   private static Plan onePass(RandomPlans plans, Random random) {
     Plan plan = plans.plan(0);
     for (int step = random.nextInt(4); step > 0; step--) {
@@ -394,8 +540,12 @@ class GpuEngineTest {
         Plan unique =
             new Aggregate(other, List.of(keys.getFirst()), List.of(any), List.of("u", "v"));
         JoinKind kind = JoinKind.values()[random.nextInt(4)];
-        List<Expression> right = List.of(unique.column(0));
-        plan = new Plan.Join(plan, unique, kind, List.of(key), right, Expressions.TRUE);
+        plan =
+            random.nextBoolean()
+                ? new Plan.Join(
+                    plan, unique, kind, List.of(key), List.of(unique.column(0)), Expressions.TRUE)
+                : new Plan.Join(
+                    plan, other, kind, List.of(key), keys.subList(0, 1), Expressions.TRUE);
       }
     }
     return plan;

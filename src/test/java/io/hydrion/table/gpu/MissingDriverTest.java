@@ -36,6 +36,9 @@ class MissingDriverTest {
         assertThat((byte[]) run(client, "TABLE.EXPLAIN" + COUNT))
             .asString(StandardCharsets.UTF_8)
             .contains("CPU: " + WHY);
+        assertThat((byte[]) run(client, "INFO gpu"))
+            .asString(StandardCharsets.UTF_8)
+            .contains("gpu_state:absent", "gpu_failed:0", "gpu_fallbacks_failure:0");
         for (String line : List.of("TABLE.QUERY" + COUNT, "CODEC.ENCODE PACK 12345678")) {
           assertThatThrownBy(() -> run(client, line + " DEVICE GPU"))
               .isInstanceOfSatisfying(

@@ -117,12 +117,8 @@ class TablesTest extends CommandTest {
     assertThat((String) run("TABLE.EXPLAIN", "1", "sales"))
         .endsWith("\nCPU: no table has 1000000 rows\n");
     check(
-        "-ERR DEVICE GPU: no table is grouped or sorted",
-        "TABLE.QUERY",
-        "1",
-        "sales",
-        "DEVICE",
-        "GPU");
+        "-ERR DEVICE GPU: the device has nothing to do in this plan",
+        "TABLE.QUERY 1 sales LIMIT 0 2 LIMIT 1 1 DEVICE GPU".split(" "));
     check(
         "-ERR syntax error: AUTO is expected, not 'TPU'",
         "TABLE.QUERY",

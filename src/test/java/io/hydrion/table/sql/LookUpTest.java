@@ -121,7 +121,7 @@ class LookUpTest {
         terms.add(condition(column));
         column = random.nextBoolean() ? column : random.nextInt(SCHEMA.columns().size());
       } while (random.nextInt(3) == 0);
-      compared += isCompared(any(SHAPES).formatted(String.join(" AND ", terms))) ? 1 : 0;
+      compared += isCompared(any(SHAPES).replace("%s", String.join(" AND ", terms))) ? 1 : 0;
     }
     assertThat(compared).as("seed %d", seed).isGreaterThan(statements / 4);
   }
