@@ -7,6 +7,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.core.LogEvent;
 import org.apache.logging.log4j.core.Logger;
 import org.apache.logging.log4j.core.appender.AbstractAppender;
+import org.apache.logging.log4j.core.config.Configurator;
 import org.apache.logging.log4j.core.config.Property;
 
 /** What one class writes to the server's log, from the beginning until the closing. */
@@ -19,7 +20,7 @@ public final class LogLines extends AbstractAppender implements AutoCloseable {
     logger = (Logger) LogManager.getLogger(className);
     start();
     logger.addAppender(this);
-    logger.setLevel(Level.INFO); // after what gives it a configuration of its own
+    Configurator.setLevel(className, Level.INFO); // after what gives it a configuration of its own
   }
 
   public List<String> lines() {
