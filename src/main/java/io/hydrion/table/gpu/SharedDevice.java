@@ -145,12 +145,11 @@ final class SharedDevice implements AutoCloseable {
       lose(e);
       throw refusal();
     } finally {
-      columnBytes = memory == null ? 0 : memory.columnBytes();
       lock.unlock();
     }
   }
 
-  private static <T> T run(Device device, DeviceMemory memory, Task<T> task)
+  private <T> T run(Device device, DeviceMemory memory, Task<T> task)
       throws DeviceException, UnsupportedException {
     try {
       return task.run(device, memory);
@@ -163,6 +162,7 @@ final class SharedDevice implements AutoCloseable {
       return task.run(device, memory);
     } finally {
       memory.endQuery();
+      columnBytes = memory.columnBytes();
     }
   }
 
@@ -204,6 +204,7 @@ final class SharedDevice implements AutoCloseable {
     }
     device = null;
     memory = null;
+    columnBytes = 0;
   }
 
   /** Releases the device. Queries must have ended. */
@@ -212,14 +213,21 @@ final class SharedDevice implements AutoCloseable {
     lock.lock();
     try {
       health = new Health(State.ABSENT, "the engine is closed");
+      freeColumns();
+      release();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @GuardedBy("lock")
+  private void freeColumns() {
+    try {
       if (memory != null) {
         memory.clear();
       }
     } catch (DeviceException e) {
       LOG.warn("The GPU's memory can't be freed: {}", e.getMessage());
-    } finally {
-      release();
-      lock.unlock();
     }
   }
 }
