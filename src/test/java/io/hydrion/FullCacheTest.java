@@ -1038,8 +1038,12 @@ class FullCacheTest {
 
   @Test
   void sortThatCannotFit_leavesMostKeys() throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru");
-    write(200 * MB, 50_000);
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru"); // its input must stay
+    try (Pipeline pipeline = client.pipelined()) {
+      for (int i = 0; i < 4200; i++) {
+        pipeline.setex(key(i), 1000, value(i, 50_000));
+      }
+    }
     client.eval("for i = 1, 1000 do redis.call('rpush', 'ones', 1) end");
     client.set(Bytes.of("w1"), value(1, MB));
     long before = client.dbSize();
