@@ -46,9 +46,9 @@ public final class BulkList {
     if (full) {
       return;
     }
+    // Exact, so that the page of one long string is full, and is not copied when it is closed.
     int framed = len + FRAME_BYTES + Bytes.decimalLength(len);
-    if (page.length - length
-        < framed) { // a page for one long string fits exactly, and is not copied
+    if (page.length - length < framed) {
       nextPage(framed);
     }
     if (full) {

@@ -37,6 +37,7 @@ import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.NameBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -51,7 +52,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Database implements AggregateValue.Owner {
   private static final long NO_ROOM = -1;
-  private static final int NAME_OVERHEAD = 24;
 
   private static final Logger LOG = LogManager.getLogger(Database.class);
 
@@ -503,7 +503,7 @@ public final class Database implements AggregateValue.Owner {
 
   private void fieldExpires(byte[] a, int off, int len) {
     if (flags.notifiesFields() && expiredNameBytes != NO_ROOM) {
-      expiredNameBytes += len + NAME_OVERHEAD;
+      expiredNameBytes += NameBatch.bytesOf(len);
       if (hasRoomForEvent(expiredNameBytes)) {
         expiredNames.add(Bytes.copy(a, off, len));
       } else {

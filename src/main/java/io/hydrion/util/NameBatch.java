@@ -18,13 +18,18 @@ public final class NameBatch implements Iterable<byte[]> {
   private long bytes;
   private boolean overflowed;
 
+  /** About what a list takes for the copy of a name of this length, in bytes. */
+  public static long bytesOf(int length) {
+    return (long) length + NAME_BYTES;
+  }
+
   /** Copies a name, unless there is no room for it. */
   public void add(byte[] a, int off, int len) {
     if (!names.isEmpty() && bytes + len > BYTES_MAX) {
       overflowed = true;
     } else {
       names.add(Bytes.copy(a, off, len));
-      bytes += len + NAME_BYTES;
+      bytes += bytesOf(len);
     }
   }
 

@@ -7,6 +7,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.util.NameBatch;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,8 +17,6 @@ import java.util.Locale;
 final class KeyFilter implements Partition.Visitor {
   /** Names are copied to be removed, logged and announced. Active expiry finds the others. */
   private static final int EXPIRED_BYTES_MAX = 1 << 20;
-
-  private static final int KEY_OVERHEAD = 24;
 
   private final Database db;
   private final Keyspace keyspace;
@@ -97,7 +96,7 @@ final class KeyFilter implements Partition.Visitor {
       return;
     }
     if (db.isExpired(entry)) {
-      expiredBytes += entry.keyLength() + KEY_OVERHEAD;
+      expiredBytes += NameBatch.bytesOf(entry.keyLength());
       if (removesExpired && expiredBytes <= EXPIRED_BYTES_MAX) {
         expired.add(entry.copyKey());
       }
