@@ -1,7 +1,7 @@
 package io.hydrion.event;
 
 /**
- * An event as it was appended, or the deletion of a stream.
+ * An event as it was appended, or a notice in its place: a deletion, a truncation or a checkpoint.
  *
  * @param position its place among all events of the store; positions increase, but deletions,
  *     snapshots and scavenging may leave gaps
@@ -16,6 +16,10 @@ package io.hydrion.event;
  * @param isDeletion whether this marks the deletion of the stream; visible to subscribers, and to
  *     readers of all events that include deleted ones. For subscribers of one stream, a deletion
  *     has the position -1 and the time 0.
+ * @param isTruncation whether this tells a reader that {@link Retention} has taken the stream's
+ *     events before {@code version}. For readers of one stream, it has the position -1.
+ * @param checkpoint if not empty, this is nothing but the place from which to resume; only readers
+ *     with a filter and subscribers of a cluster get these
  */
 @SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record Event(
@@ -27,12 +31,37 @@ public record Event(
     long timeMillis,
     byte[] data,
     String metadata,
-    boolean isDeletion) {
+    boolean isDeletion,
+    boolean isTruncation,
+    String checkpoint) {
   /** The maximum data size of an event or a snapshot, in bytes. */
   public static final int DATA_MAX = 16 << 20;
 
-  /** Where to continue after this event: a position among all events, else a version. */
-  public long next(boolean isOfAll) {
-    return isOfAll ? position + 1 : isDeletion ? version : version + 1;
+  /** An event or a deletion. */
+  public Event(
+      long position,
+      String stream,
+      long version,
+      String id,
+      String type,
+      long timeMillis,
+      byte[] data,
+      String metadata,
+      boolean isDeletion) {
+    this(position, stream, version, id, type, timeMillis, data, metadata, isDeletion, false, "");
+  }
+
+  /** The notice that a stream now begins at a version. */
+  public static Event truncation(long position, String stream, long first) {
+    return new Event(position, stream, first, "", "", 0, new byte[0], "", false, true, "");
+  }
+
+  /** The notice of where to resume. */
+  public static Event ofCheckpoint(String checkpoint) {
+    return new Event(-1, "", -1, "", "", 0, new byte[0], "", false, false, checkpoint);
+  }
+
+  public boolean isCheckpoint() {
+    return !checkpoint.isEmpty();
   }
 }

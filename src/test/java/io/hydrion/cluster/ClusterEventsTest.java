@@ -6,7 +6,11 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.event.Event;
+import io.hydrion.event.Selection;
+import io.hydrion.event.client.EventClient;
 import io.hydrion.testing.DataFiles;
+import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -15,16 +19,29 @@ import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Flow;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Event streams live where their slots live, and any node serves them. */
 class ClusterEventsTest extends TwoNodes {
   private static final HttpClient HTTP =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private static final Pattern VERSION = Pattern.compile("\"version\":(\\d+)");
 
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -247,5 +264,171 @@ class ClusterEventsTest extends TwoNodes {
     assertThat(call(replica, "EVENT.SNAPSHOT LOAD b")).contains("moved-snapshot");
     assertThat(call(replica, "EVENT.APPEND b x ID first")).endsWith(", 0]");
     assertThat(call(replica, "EVENT.INFO {b}deleted")).contains("events, 0", "next-version, 1");
+  }
+
+  @Test
+  void backwardReadsFiltersAndRetention_spanNodes() {
+    for (int i = 0; i < 3; i++) {
+      append(first, "a", i);
+    }
+    append(first, "b", 0);
+    assertThat(read(first, "/all?backward=true")).hasSize(4).startsWith("a2", "a1");
+    assertThat(read(first, "/all?backward=true&from=1&count=1")).containsExactly("a1");
+    assertThat(read(first, "/streams/a?backward=true")).containsExactly("a2", "a1", "a0");
+    assertThat(read(first, "/all?prefix=b")).containsExactly("b0", "{\"checkpoint\":\"3\"}");
+    assertThat(read(first, "/streams/a?type=none")).containsExactly("{\"checkpoint\":\"3\"}");
+
+    send(
+        request(first, "/streams/a/retention")
+            .PUT(HttpRequest.BodyPublishers.ofString("{\"maxCount\":1}")));
+    move("a", second, first);
+    append(second, "a", 3);
+    assertThat(send(request(second, "/streams/a/retention"))).contains("\"maxCount\":1");
+    assertThat(send(request(second, "/streams/a")))
+        .containsSubsequence("truncated", "a3")
+        .doesNotContain("a2");
+  }
+
+  @Test
+  @Timeout(120)
+  void subscriptionToTheCluster_obeysAcl_andResumesOnAnyNode() throws Exception {
+    append(first, "a", 0);
+    String checkpoint;
+    try (RawSocket client = new RawSocket(first.port())) {
+      call(first, "ACL SETUSER alice on nopass +@all ~b");
+      client.call("AUTH", "alice", "");
+      assertThat(client.call("EVENT.SUBSCRIBEALL", "CLUSTER")).startsWith("-NOPERM");
+      assertThat(
+              send(
+                  request(first, "/subscribe/all?cluster=true")
+                      .header("authorization", "Basic YWxpY2U6eA==")))
+          .contains("NOPERM");
+      call(first, "ACL SETUSER alice allkeys");
+      assertThat(client.call("EVENT.SUBSCRIBEALL", "CLUSTER", "FROM", "7"))
+          .contains("not a checkpoint");
+      client.call("EVENT.SUBSCRIBEALL", "CLUSTER", "FROM", "$", "PREFIX", "a");
+      checkpoint = client.reply(60_000).lines().toList().getLast();
+      append(first, "a", 1);
+      assertThat(client.reply(60_000)).contains("a1");
+      call(first, "ACL SETUSER alice resetkeys");
+      append(first, "a", 2);
+      assertThat(client.rest()).doesNotContain("\na2\r");
+    }
+    HttpRequest resume =
+        request(second, "/subscribe/all?cluster=true").header("last-event-id", checkpoint).build();
+    try (Stream<String> lines = HTTP.send(resume, HttpResponse.BodyHandlers.ofLines()).body()) {
+      assertThat(
+              lines
+                  .filter(line -> line.startsWith("id:") || line.contains("eventId"))
+                  .limit(3)
+                  .map(ClusterEventsTest::eventId))
+          .containsExactly("id: " + checkpoint, "a1", "a2");
+    }
+  }
+
+  /** Appends at the version that a stream has, even if a failover has lost some. */
+  private void appendNext(String stream) {
+    Matcher last =
+        VERSION.matcher(send(request(first, "/streams/" + stream + "?backward=true&count=1")));
+    append(first, stream, last.find() ? Integer.parseInt(last.group(1)) + 1 : 0);
+  }
+
+  /** Keeps the ids of each stream by version, and the last checkpoint. */
+  private static final class Follower implements Flow.Subscriber<Event> {
+    final Map<String, List<String>> ids = new ConcurrentHashMap<>();
+    final List<Object> faults = new CopyOnWriteArrayList<>();
+    final Set<String> repeated = ConcurrentHashMap.newKeySet();
+    volatile String checkpoint = "0";
+
+    @Override
+    public void onSubscribe(Flow.Subscription subscription) {
+      subscription.request(Long.MAX_VALUE);
+    }
+
+    @Override
+    public void onNext(Event event) {
+      if (event.isCheckpoint()) {
+        checkpoint = event.checkpoint();
+        return;
+      }
+      List<String> known = ids.computeIfAbsent(event.stream(), any -> new CopyOnWriteArrayList<>());
+      if (event.version() == known.size()) {
+        known.add(event.id());
+      } else if (event.version() < known.size()) {
+        repeated.add(event.stream());
+      } else {
+        faults.add("a gap before " + event.id());
+      }
+    }
+
+    @Override
+    public void onError(Throwable thrown) {
+      faults.add(thrown);
+    }
+
+    @Override
+    public void onComplete() {}
+
+    /** Waits until each stream has had some more events. */
+    void awaitMore(List<String> streams) {
+      for (String stream : streams) {
+        int before = ids.getOrDefault(stream, List.of()).size();
+        await()
+            .atMost(PATIENCE)
+            .until(() -> ids.getOrDefault(stream, List.of()).size() > before + 5);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  @Timeout(240)
+  void subscriptionToTheCluster_missesNothingInAMoveAndAFailover(String scheme) throws Exception {
+    Hydrion replica = join();
+    call(second, "CONFIG SET repl-diskless-sync-delay 0");
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
+    List<String> streams = List.of("a", "b", "c"); // fails over; moves, then fails over; stays
+    Follower follower = new Follower();
+    AtomicBoolean isOver = new AtomicBoolean();
+    try (EventClient near =
+            EventClient.open(URI.create(scheme + "://127.0.0.1:" + first.httpPort()));
+        ExecutorService writers = Executors.newVirtualThreadPerTaskExecutor()) {
+      near.subscribe(Selection.cluster("0")).subscribe(follower);
+      streams.forEach(
+          stream ->
+              writers.execute(
+                  () -> {
+                    while (!isOver.get()) {
+                      appendNext(stream);
+                    }
+                  }));
+      try {
+        follower.awaitMore(streams);
+        move("b", first, second);
+        follower.awaitMore(streams);
+        second.close();
+        assertThat(call(replica, "CLUSTER FAILOVER TAKEOVER")).isEqualTo("OK");
+        follower.awaitMore(streams);
+      } finally {
+        isOver.set(true);
+      }
+    }
+    assertThat(follower.repeated).contains("b").doesNotContain("c");
+
+    streams.forEach(this::appendNext);
+    try (EventClient far =
+        EventClient.open(URI.create(scheme + "://127.0.0.1:" + replica.httpPort()))) {
+      far.subscribe(Selection.cluster(follower.checkpoint)).subscribe(follower);
+      for (String stream : streams) {
+        List<String> stored = read(first, "/streams/" + stream);
+        await()
+            .atMost(PATIENCE)
+            .untilAsserted(
+                () ->
+                    assertThat(follower.ids.get(stream)).startsWith(stored.toArray(String[]::new)));
+      }
+    }
+    assertThat(follower.faults).isEmpty();
   }
 }

@@ -5,6 +5,7 @@ import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.store.EventStore;
@@ -189,7 +190,26 @@ public abstract sealed class EventClient implements AutoCloseable
     if (most < 1) {
       throw new IllegalArgumentException("most: " + most);
     }
+    if (which.clusterFrom() != null) {
+      throw new IllegalArgumentException("a cluster's checkpoint is for subscriptions");
+    }
     return call(() -> fetch(which, most));
+  }
+
+  /**
+   * Sets which events a stream keeps.
+   *
+   * @see EventStore#setRetention
+   */
+  public final CompletableFuture<?> setRetention(String stream, Retention retention) {
+    String name = named(stream);
+    return call(() -> sendRetention(name, retention));
+  }
+
+  /** Returns which events a stream keeps. */
+  public final CompletableFuture<Retention> retention(String stream) {
+    String name = named(stream);
+    return call(() -> fetchRetention(name));
   }
 
   /**
@@ -199,6 +219,9 @@ public abstract sealed class EventClient implements AutoCloseable
    * when this client is closed.
    */
   public final Flow.Publisher<Event> subscribe(Selection which) {
+    if (which.isBackward()) {
+      throw new IllegalArgumentException("a subscription goes forward");
+    }
     return subscriber -> {
       RemoteSubscription events =
           new RemoteSubscription(this, which, subscriber, subscriptions::remove);
@@ -276,6 +299,10 @@ public abstract sealed class EventClient implements AutoCloseable
   abstract Future<AppendResult> send(String stream, List<NewEvent> events, long expectedVersion);
 
   abstract Future<AppendResult> sendDelete(String stream, long expectedVersion);
+
+  abstract Future<Void> sendRetention(String stream, Retention retention);
+
+  abstract Future<Retention> fetchRetention(String stream);
 
   abstract Future<List<Event>> fetch(Selection which, int most);
 

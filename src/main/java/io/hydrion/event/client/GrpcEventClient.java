@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.proto.EventMessages;
@@ -180,12 +181,17 @@ final class GrpcEventClient extends EventClient {
                 .setFromPosition(which.from())
                 .setIncludeDeleted(which.includesDeleted())
                 .setCount(most)
+                .setBackward(which.isBackward())
+                .addAllEventTypes(which.types())
+                .setStreamPrefix(which.prefix())
                 .build()
             : Proto.ReadStreamRequest.newBuilder()
                 .setStreamId(stream)
                 .setFromVersion(which.from())
                 .setIncludeDeleted(which.includesDeleted())
                 .setCount(most)
+                .setBackward(which.isBackward())
+                .addAllEventTypes(which.types())
                 .build();
     return find(
             stream == null ? "ReadAll" : "ReadStream", request, Proto.Event.getDefaultInstance())
@@ -198,14 +204,12 @@ final class GrpcEventClient extends EventClient {
     String stream = which.stream();
     Message message =
         stream == null
-            ? Proto.SubscribeToAllRequest.newBuilder()
-                .setFromPosition(which.from())
-                .setIncludeDeleted(which.includesDeleted())
-                .build()
+            ? subscriptionToAll(which)
             : Proto.SubscribeToStreamRequest.newBuilder()
                 .setStreamId(stream)
                 .setFromVersion(which.from())
                 .setIncludeDeleted(which.includesDeleted())
+                .addAllEventTypes(which.types())
                 .build();
     GrpcClient connection = connection();
     return open(
@@ -221,6 +225,17 @@ final class GrpcEventClient extends EventClient {
                     () -> isInterruption(response.status()) ? null : refusal(response),
                     connection::close))
         .onFailure(failure -> connection.close());
+  }
+
+  private static Message subscriptionToAll(Selection which) {
+    var request =
+        Proto.SubscribeToAllRequest.newBuilder()
+            .setFromPosition(which.from())
+            .setIncludeDeleted(which.includesDeleted())
+            .addAllEventTypes(which.types())
+            .setStreamPrefix(which.prefix());
+    String from = which.clusterFrom();
+    return (from == null ? request : request.setClusterFrom(from)).build();
   }
 
   /** Whether a subscription has ended because of the network, or because the server stops. */
@@ -248,5 +263,19 @@ final class GrpcEventClient extends EventClient {
 
   private static Message snapshotRequest(String stream) {
     return Proto.SnapshotRequest.newBuilder().setStreamId(stream).build();
+  }
+
+  @Override
+  Future<Void> sendRetention(String stream, Retention retention) {
+    return call(
+            "SetRetention", EventMessages.of(stream, retention), Proto.Done.getDefaultInstance())
+        .mapEmpty();
+  }
+
+  @Override
+  Future<Retention> fetchRetention(String stream) {
+    Message request = Proto.RetentionRequest.newBuilder().setStreamId(stream).build();
+    return call("GetRetention", request, Proto.Retention.getDefaultInstance())
+        .map(messages -> EventMessages.retention(messages.getFirst()));
   }
 }

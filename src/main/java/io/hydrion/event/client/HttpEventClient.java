@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.util.Bytes;
@@ -120,7 +121,15 @@ final class HttpEventClient extends EventClient {
   }
 
   private static String query(Selection which) {
-    return "?from=" + which.from() + (which.includesDeleted() ? "&includeDeleted=true" : "");
+    String clusterFrom = which.clusterFrom();
+    StringBuilder query = new StringBuilder("?from=");
+    query.append(
+        clusterFrom == null ? Long.toString(which.from()) : encoded(clusterFrom) + "&cluster=true");
+    query.append(which.includesDeleted() ? "&includeDeleted=true" : "");
+    query.append(which.isBackward() ? "&backward=true" : "");
+    query.append(which.prefix().isEmpty() ? "" : "&prefix=" + encoded(which.prefix()));
+    which.types().forEach(type -> query.append("&type=").append(encoded(type)));
+    return query.toString();
   }
 
   // ---- responses
@@ -153,6 +162,9 @@ final class HttpEventClient extends EventClient {
   }
 
   private static Event event(JsonNode json) {
+    if (json.has("checkpoint")) {
+      return Event.ofCheckpoint(json.get("checkpoint").asText());
+    }
     return new Event(
         json.path("position").asLong(),
         json.path("streamId").asText(),
@@ -162,7 +174,9 @@ final class HttpEventClient extends EventClient {
         json.path("time").asLong(),
         data(json),
         json.path("metadata").asText(),
-        json.path("deleted").asBoolean());
+        json.path("deleted").asBoolean(),
+        json.path("truncated").asBoolean(),
+        "");
   }
 
   private static List<Event> events(Buffer body) {
@@ -263,5 +277,23 @@ final class HttpEventClient extends EventClient {
   @Override
   Future<Void> removeSnapshot(String stream) {
     return exchange(HttpMethod.DELETE, path(stream) + "/snapshot", null).mapEmpty();
+  }
+
+  @Override
+  Future<Void> sendRetention(String stream, Retention retention) {
+    ObjectNode body =
+        JSON.createObjectNode()
+            .put("maxCount", retention.maxCount())
+            .put("maxAgeMillis", retention.maxAgeMillis());
+    return exchange(HttpMethod.PUT, path(stream) + "/retention", body).mapEmpty();
+  }
+
+  @Override
+  Future<Retention> fetchRetention(String stream) {
+    return exchange(HttpMethod.GET, path(stream) + "/retention", null)
+        .map(body -> parse(body.getBytes()))
+        .map(
+            json ->
+                new Retention(json.path("maxCount").asLong(), json.path("maxAgeMillis").asLong()));
   }
 }

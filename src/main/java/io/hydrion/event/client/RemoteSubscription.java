@@ -131,7 +131,7 @@ final class RemoteSubscription implements Flow.Subscription {
     isAsking = false;
     if (event != null && !isOver && !isRepeated(event)) {
       retryMs = RETRY_MIN_MS;
-      next = next.from(event.next(next.stream() == null));
+      next = next.after(event);
       wasDeletion = event.isDeletion();
       wanted--;
       subscriber.onNext(event);
@@ -141,7 +141,10 @@ final class RemoteSubscription implements Flow.Subscription {
 
   /** A subscription to a stream that resumes at a deletion gets it again. */
   private boolean isRepeated(Event event) {
-    return wasDeletion && event.next(next.stream() == null) == next.from();
+    return wasDeletion
+        && next.stream() != null
+        && event.isDeletion()
+        && event.version() == next.from();
   }
 
   // ---- the end

@@ -5,11 +5,13 @@ import static io.hydrion.event.proto.EventMessages.parse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.hydrion.event.Event;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.proto.EventMessages;
 import io.hydrion.event.proto.Proto;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
@@ -33,6 +35,7 @@ import io.vertx.grpc.server.Service;
 import io.vertx.grpc.server.ServiceBuilder;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -140,32 +143,26 @@ public final class EventGrpc implements Routes {
       }
       case "ReadStream" -> {
         var read = parse(Proto.ReadStreamRequest.parser(), message);
-        send(
-            call,
-            new Selection(read.getStreamId(), read.getFromVersion(), read.getIncludeDeleted()),
-            read.getCount(),
-            false);
+        send(call, EventMessages.selection(read), read.getCount(), false);
       }
       case "ReadAll" -> {
         var read = parse(Proto.ReadAllRequest.parser(), message);
-        send(
-            call,
-            new Selection(null, read.getFromPosition(), read.getIncludeDeleted()),
-            read.getCount(),
-            false);
+        send(call, EventMessages.selection(read), read.getCount(), false);
       }
-      case "SubscribeToStream" -> {
-        var read = parse(Proto.SubscribeToStreamRequest.parser(), message);
-        send(
-            call,
-            new Selection(read.getStreamId(), read.getFromVersion(), read.getIncludeDeleted()),
-            0,
-            true);
-      }
-      case "SubscribeToAll" -> {
-        var read = parse(Proto.SubscribeToAllRequest.parser(), message);
-        send(call, new Selection(null, read.getFromPosition(), read.getIncludeDeleted()), 0, true);
-      }
+      case "SubscribeToStream" ->
+          send(
+              call,
+              EventMessages.selection(parse(Proto.SubscribeToStreamRequest.parser(), message)),
+              0,
+              true);
+      case "SubscribeToAll" ->
+          send(
+              call,
+              EventMessages.selection(parse(Proto.SubscribeToAllRequest.parser(), message)),
+              0,
+              true);
+      case "SetRetention" -> setRetention(call, parse(Proto.Retention.parser(), message));
+      case "GetRetention" -> getRetention(call, parse(Proto.RetentionRequest.parser(), message));
       case "SaveSnapshot" -> saveSnapshot(call, parse(Proto.Snapshot.parser(), message));
       case "LoadSnapshot" -> loadSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
       case "DeleteSnapshot" -> deleteSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
@@ -211,6 +208,23 @@ public final class EventGrpc implements Routes {
         call,
         events.whenOpen().thenCompose(store -> store.delete(stream, expected)),
         where -> call.end(EventMessages.of(where).toByteArray()));
+  }
+
+  private void setRetention(GrpcCall call, Proto.Retention message) {
+    String stream = allowed(call, EventPermission.RETAIN, message.getStreamId());
+    Retention retention = EventMessages.retention(message);
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> store.setRetention(stream, retention)),
+        where -> call.end(Bytes.EMPTY));
+  }
+
+  private void getRetention(GrpcCall call, Proto.RetentionRequest message) {
+    String stream = allowed(call, EventPermission.INFO, message.getStreamId());
+    await(
+        call,
+        events.call(store -> store.versions(stream).retention()),
+        retention -> call.end(EventMessages.of(stream, retention).toByteArray()));
   }
 
   private void saveSnapshot(GrpcCall call, Proto.Snapshot message) {
@@ -276,13 +290,17 @@ public final class EventGrpc implements Routes {
         };
     await(
         call,
-        events.call(store -> isLive ? store : RequiredReads.stream(store, which)),
-        store -> {
+        events.call(
+            store ->
+                isLive
+                    ? Map.entry(store, StoreReads.start(store, which, false))
+                    : Map.entry(RequiredReads.stream(store, which), which)),
+        start -> {
           if (count > 0) {
             stream.sendPage(which, count);
           } else {
             call.sendHeaders(); // the first event may take a long time
-            stream.sendAll(store, which, isLive);
+            stream.sendAll(start.getKey(), start.getValue(), isLive);
           }
         });
   }

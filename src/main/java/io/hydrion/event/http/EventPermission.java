@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 enum EventPermission {
   APPEND("event.append", ""),
   DELETE("event.delete", ""),
+  RETAIN("event.retain", ""),
+  INFO("event.info", ""),
   READ("event.read", ""),
   READ_ALL("event.readall", ""),
   SUBSCRIBE("event.subscribe", ""),

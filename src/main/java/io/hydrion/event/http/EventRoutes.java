@@ -6,10 +6,12 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.HttpGateway;
@@ -25,11 +27,12 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +44,8 @@ import org.jspecify.annotations.Nullable;
 public final class EventRoutes implements Routes {
   private static final List<String> EVENT_FIELDS =
       List.of("eventId", "event_id", "eventType", "event_type", "data", "metadata");
+
+  private static final List<String> LIMITS = List.of("maxCount", "maxAgeMillis");
 
   private final HttpGateway gateway;
   private final EventService events;
@@ -56,6 +61,8 @@ public final class EventRoutes implements Routes {
     router.delete("/streams/:id").handler(this::delete);
     router.get("/streams/:id").handler(context -> read(context, stream(context)));
     router.get("/all").handler(context -> read(context, null));
+    router.put("/streams/:id/retention").handler(this::setRetention);
+    router.get("/streams/:id/retention").handler(this::getRetention);
     router.put("/streams/:id/snapshot").handler(this::saveSnapshot);
     router.get("/streams/:id/snapshot").handler(this::loadSnapshot);
     router.delete("/streams/:id/snapshot").handler(this::deleteSnapshot);
@@ -207,6 +214,47 @@ public final class EventRoutes implements Routes {
     return value.isMissingNode() ? EventStore.ANY_VERSION : number(value, "expectedVersion");
   }
 
+  // ---- retention
+
+  private void setRetention(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.RETAIN, stream)
+        .json(
+            JsonBody.DATA,
+            json -> {
+              if (!json.isObject()
+                  || !json.propertyStream().allMatch(field -> LIMITS.contains(field.getKey()))) {
+                throw new HttpException(400, "ERR a retention has the fields " + LIMITS);
+              }
+              long count = limit(json, "maxCount");
+              long age = limit(json, "maxAgeMillis");
+              respondEmpty(
+                  context,
+                  events
+                      .whenOpen()
+                      .thenCompose(store -> store.setRetention(stream, new Retention(count, age))));
+            });
+  }
+
+  private static long limit(JsonNode json, String name) {
+    return json.hasNonNull(name) ? number(json.get(name), name) : 0;
+  }
+
+  private void getRetention(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.INFO, stream);
+    await(
+        context,
+        events.call(store -> store.versions(stream).retention()),
+        retention ->
+            respond(
+                context.response(),
+                200,
+                new OutputBuffer(80)
+                    .add("{\"maxCount\":" + retention.maxCount())
+                    .add(",\"maxAgeMillis\":" + retention.maxAgeMillis() + "}")));
+  }
+
   // ---- snapshots
 
   private void saveSnapshot(RoutingContext context) {
@@ -282,18 +330,35 @@ public final class EventRoutes implements Routes {
     return (int) count;
   }
 
-  private static Selection selection(RoutingContext context, @Nullable String stream, long from) {
-    if (from < 0) {
+  private static boolean flag(RoutingContext context, String name) {
+    return Boolean.parseBoolean(context.request().getParam(name));
+  }
+
+  private static Selection selection(
+      RoutingContext context, @Nullable String stream, long from, @Nullable String clusterFrom) {
+    boolean isBackward = flag(context, "backward");
+    if (from < (isBackward ? -1 : 0)) {
       throw new HttpException(400, "ERR from must not be negative");
     }
-    return new Selection(
-        stream, from, Boolean.parseBoolean(context.request().getParam("includeDeleted")));
+    try {
+      return new Selection(
+          stream,
+          from,
+          flag(context, "includeDeleted"),
+          isBackward,
+          Set.copyOf(context.request().params().getAll("type")),
+          context.request().getParam("prefix", ""),
+          clusterFrom);
+    } catch (IllegalArgumentException e) {
+      throw new HttpException(400, "ERR " + e.getMessage());
+    }
   }
 
   private void read(RoutingContext context, @Nullable String stream) {
-    Selection which = selection(context, stream, number(context, "from", 0));
+    long from = number(context, "from", flag(context, "backward") ? Selection.END : 0);
+    Selection which = selection(context, stream, from, null);
     int count = count(context);
-    EventStream response = response(context, stream, false);
+    EventStream response = response(context, which, false);
     await(
         context,
         events.call(store -> RequiredReads.stream(store, which)),
@@ -309,13 +374,18 @@ public final class EventRoutes implements Routes {
 
   private void subscribe(RoutingContext context, @Nullable String stream) {
     String last = context.request().getHeader("last-event-id");
-    boolean isNewOnly = last == null && "$".equals(context.request().getParam("from"));
-    long from = last != null ? after(last) : isNewOnly ? 0 : number(context, "from", 0);
-    Selection which = selection(context, stream, from);
-    EventStream response = response(context, stream, true);
+    String first = context.request().getParam("from", "0");
+    boolean isOfCluster = flag(context, "cluster"); // its first message is a checkpoint
+    boolean isNewOnly = !isOfCluster && last == null && first.equals("$");
+    long from =
+        isOfCluster || isNewOnly ? 0 : last != null ? after(last) : number(context, "from", 0);
+    Selection which =
+        selection(
+            context, stream, from, isOfCluster ? Objects.requireNonNullElse(last, first) : null);
+    EventStream response = response(context, which, true);
     await(
         context,
-        events.call(store -> Map.entry(store, isNewOnly ? newOnly(store, which) : which)),
+        events.call(store -> Map.entry(store, StoreReads.start(store, which, isNewOnly))),
         start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
           if (isNewOnly) { // so that a client that reconnects does not start anew
@@ -333,22 +403,16 @@ public final class EventRoutes implements Routes {
     }
   }
 
-  private static Selection newOnly(EventStore store, Selection which) throws IOException {
-    String stream = which.stream();
-    long end = stream == null ? store.end() : store.versions(stream).next();
-    return new Selection(stream, end, which.includesDeleted());
-  }
-
   /**
    * @param isLive whether to write server-sent events; else lines
    */
-  private EventStream response(RoutingContext context, @Nullable String stream, boolean isLive) {
+  private EventStream response(RoutingContext context, Selection which, boolean isLive) {
     HttpServerResponse response = context.response();
-    return new EventStream(events, Exchange.begin(context, gateway), stream, isLive) {
+    return new EventStream(events, Exchange.begin(context, gateway), which.stream(), isLive) {
       @Override
       List<Buffer> encode(List<Event> page) {
         OutputBuffer out = new OutputBuffer(size(page));
-        page.forEach(event -> EventRoutes.write(out, event, stream == null, isLive));
+        page.forEach(event -> EventRoutes.write(out, event, which, isLive));
         return List.of(out.toBuffer());
       }
 
@@ -371,10 +435,24 @@ public final class EventRoutes implements Routes {
     };
   }
 
-  private static void write(OutputBuffer out, Event event, boolean isOfAll, boolean isLive) {
+  private static void write(OutputBuffer out, Event event, Selection which, boolean isLive) {
     if (isLive) {
-      out.add("id: " + (event.next(isOfAll) - 1) + "\ndata: ");
+      if (which.clusterFrom() == null) {
+        out.add("id: " + (which.after(event).from() - 1) + "\n");
+      } else if (event.isCheckpoint()) {
+        out.add("id: " + event.checkpoint() + "\n");
+      }
+      out.add(event.isCheckpoint() ? "event: checkpoint\ndata: " : "data: ");
     }
+    if (event.isCheckpoint()) {
+      out.add("{\"checkpoint\":").string(event.checkpoint());
+    } else {
+      writeFields(out, event);
+    }
+    out.add(isLive ? "}\n\n" : "}\n");
+  }
+
+  private static void writeFields(OutputBuffer out, Event event) {
     out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
     out.add(",\"stream_id\":").string(event.stream()); // HydraDB has both spellings
     out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
@@ -386,7 +464,8 @@ public final class EventRoutes implements Routes {
     out.base64(event.data(), 0, event.data().length);
     if (event.isDeletion()) {
       out.add(",\"deleted\":true");
+    } else if (event.isTruncation()) {
+      out.add(",\"truncated\":true");
     }
-    out.add(isLive ? "}\n\n" : "}\n");
   }
 }

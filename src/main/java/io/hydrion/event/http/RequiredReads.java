@@ -26,7 +26,7 @@ final class RequiredReads {
   /** Checks that the stream exists, unless deleted events are wanted too; returns the store. */
   static EventStore stream(EventStore store, Selection which) throws IOException {
     String stream = which.stream();
-    if (stream != null && !which.includesDeleted() && store.versions(stream).count() == 0) {
+    if (stream != null && !which.includesDeleted() && store.versions(stream).expected() == 0) {
       throw new NoSuchElementException("stream not found");
     }
     return store;

@@ -12,11 +12,14 @@ import com.google.protobuf.WireFormat;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
+import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.store.EventStore;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -171,6 +174,8 @@ public final class EventMessages {
         .setTime(event.timeMillis())
         .setMetadata(event.metadata())
         .setDeleted(event.isDeletion())
+        .setTruncated(event.isTruncation())
+        .setCheckpoint(event.checkpoint())
         .build();
   }
 
@@ -184,7 +189,59 @@ public final class EventMessages {
         message.getTime(),
         message.getData().toByteArray(),
         message.getMetadata(),
-        message.getDeleted());
+        message.getDeleted(),
+        message.getTruncated(),
+        message.getCheckpoint());
+  }
+
+  public static Selection selection(Proto.ReadStreamRequest read) {
+    return new Selection(
+        read.getStreamId(),
+        read.getFromVersion(),
+        read.getIncludeDeleted(),
+        read.getBackward(),
+        Set.copyOf(read.getEventTypesList()),
+        "",
+        null);
+  }
+
+  public static Selection selection(Proto.ReadAllRequest read) {
+    return new Selection(
+        null,
+        read.getFromPosition(),
+        read.getIncludeDeleted(),
+        read.getBackward(),
+        Set.copyOf(read.getEventTypesList()),
+        read.getStreamPrefix(),
+        null);
+  }
+
+  public static Selection selection(Proto.SubscribeToStreamRequest read) {
+    return new Selection(read.getStreamId(), read.getFromVersion(), read.getIncludeDeleted())
+        .ofTypes(read.getEventTypesList());
+  }
+
+  public static Selection selection(Proto.SubscribeToAllRequest read) {
+    return new Selection(
+        null,
+        read.getFromPosition(),
+        read.getIncludeDeleted(),
+        false,
+        Set.copyOf(read.getEventTypesList()),
+        read.getStreamPrefix(),
+        read.hasClusterFrom() ? read.getClusterFrom() : null);
+  }
+
+  public static Proto.Retention of(String stream, Retention retention) {
+    return Proto.Retention.newBuilder()
+        .setStreamId(stream)
+        .setMaxCount(retention.maxCount())
+        .setMaxAgeMillis(retention.maxAgeMillis())
+        .build();
+  }
+
+  public static Retention retention(Proto.Retention message) {
+    return new Retention(message.getMaxCount(), message.getMaxAgeMillis());
   }
 
   public static Proto.Snapshot of(StoredSnapshot snapshot) {

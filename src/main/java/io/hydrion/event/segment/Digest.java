@@ -13,6 +13,7 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   private static final long SNAPSHOT = 0x9e3779b97f4a7c15L;
   private static final long TOMBSTONE = 0xc2b2ae3d27d4eb4fL;
   private static final long GENERATION = 0x165667b19e3779f9L;
+  private static final long RETENTION = 0x27d4eb2f165667c5L;
 
   public static Digest of(byte[] a, int off, int len, Digest seed) {
     return new Digest(
@@ -37,6 +38,11 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   /** The digest of this stream's generation that begins at a position; the first begins at 0. */
   public Digest ofGeneration(long first) {
     return first == 0 ? this : new Digest(high ^ first * GENERATION, low ^ first);
+  }
+
+  /** The digest whose tombstone holds one of the numbers of this stream's retention. */
+  public Digest ofRetention(int field) {
+    return new Digest(high ^ (field + 1) * RETENTION, low);
   }
 
   /** The sort key for ids: the upper half, without the bits reserved for other data. */

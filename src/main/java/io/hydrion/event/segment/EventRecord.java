@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  *       data
  * </pre>
  *
- * <p>The flag 1 says that the next record belongs to the same append.
+ * <p>The flag 1 says that the next record belongs to the same append, the flag 4 that this one was
+ * copied from a store with other positions.
  *
  * <p>An instance is a reusable view of one record at a time. Not thread-safe.
  */
@@ -35,6 +36,7 @@ public final class EventRecord {
   private static final int HEAD = 32;
   private static final int CONTINUED = 1;
   private static final int METADATA = 2;
+  private static final int MOVED = 4;
 
   /** The size of the shortest record. */
   static final int SIZE_MIN = WalDirectory.RECORD_HEAD + HEAD + 1;
@@ -53,10 +55,12 @@ public final class EventRecord {
     /** A stream's snapshot was deleted. */
     NO_SNAPSHOT(5),
     /** The earlier records of a stream no longer count: it begins again at version 0. */
-    RESET(8);
+    RESET(8),
+    /** The data says which events a stream keeps; those before the record's version are gone. */
+    RETENTION(9);
 
     /** By code; 6 and 7 belong to {@link EventSegments}. */
-    private static final @Nullable Kind[] BY_CODE = new Kind[RESET.code + 1];
+    private static final @Nullable Kind[] BY_CODE = new Kind[RETENTION.code + 1];
 
     static {
       for (Kind kind : values()) {
@@ -137,6 +141,13 @@ public final class EventRecord {
     return end;
   }
 
+  /** Marks a record that {@link #put} has written as copied from a store with other positions. */
+  public static void markMoved(byte[] a, int from) {
+    int flags = from + WalDirectory.RECORD_HEAD + 1;
+    a[flags] = (byte) (a[flags] | MOVED);
+    putHead(a, from, Bytes.getInt(a, from));
+  }
+
   private static int copy(byte[] part, byte[] to, int at) {
     System.arraycopy(part, 0, to, at, part.length);
     return at + part.length;
@@ -187,6 +198,11 @@ public final class EventRecord {
   /** Whether the next record belongs to the same append. */
   public boolean isContinued() {
     return (a[at + 1] & CONTINUED) != 0;
+  }
+
+  /** Whether it was copied from a store with other positions. */
+  public boolean isMoved() {
+    return (a[at + 1] & MOVED) != 0;
   }
 
   public Kind kind() {
@@ -275,7 +291,11 @@ public final class EventRecord {
     return Digest.of(a, idAt(), idLength(), stream);
   }
 
-  String streamName() {
+  public String type() {
+    return text(idAt() + idLength(), typeLength());
+  }
+
+  public String streamName() {
     return text(at + HEAD, streamLength());
   }
 
@@ -301,7 +321,7 @@ public final class EventRecord {
         stream,
         version(),
         text(idAt(), idLength()),
-        text(idAt() + idLength(), typeLength()),
+        type(),
         timeMillis(),
         data(),
         text(metadataAt(), metadataLength()),
@@ -314,7 +334,7 @@ public final class EventRecord {
     int kept = HEAD + streamLength() + idLength();
     System.arraycopy(a, at, to, payload, kept);
     to[payload] = (kind().isOfSnapshots() ? Kind.NO_SNAPSHOT : Kind.ERASED).code;
-    to[payload + 1] = 0;
+    to[payload + 1] = (byte) (a[at + 1] & MOVED);
     Bytes.putShort(to, payload + 4, 0);
     putHead(to, from, kept);
     return payload + kept;

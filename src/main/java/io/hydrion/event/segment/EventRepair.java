@@ -116,7 +116,7 @@ public final class EventRepair implements Closeable {
         switch (record.kind()) {
           case EVENT, ERASED, DELETION -> record.version();
           case SNAPSHOT -> Math.max(known.nextVersion, record.version() + 1);
-          case NO_SNAPSHOT, RESET -> known.nextVersion;
+          case NO_SNAPSHOT, RESET, RETENTION -> known.nextVersion;
         };
     long position = known.lastPosition;
     for (long version = known.nextVersion; version != needed; version++) {

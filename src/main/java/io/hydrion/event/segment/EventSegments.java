@@ -12,6 +12,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,12 +32,17 @@ import org.jspecify.annotations.Nullable;
 public final class EventSegments {
   private static final byte OFFSETS = 6;
   private static final byte TRAILER = 7;
+  private static final int PEEK_BYTES = 64 * 1024;
   private static final int TRAILER_SIZE = WalDirectory.RECORD_HEAD + 16;
 
   private final Disk disk;
   private final Path directory;
   private final OpenFiles files;
   private final DiskHealth health;
+
+  /** Held while {@link #peek} has a large record in memory. */
+  private final ReentrantLock peeking = new ReentrantLock();
+
   private @Nullable LogDamageException damageAtEnd;
   private volatile List<EventSegment> list = List.of();
 
@@ -106,6 +113,32 @@ public final class EventSegments {
 
   int read(EventSegment segment, long at, byte[] into, int off, int len) throws IOException {
     return files.read(segment.file(), at, into, off, len);
+  }
+
+  /**
+   * Reads a number from the record at a position; 0 if there is none. Large records are read one at
+   * a time, so the caller need not reserve memory.
+   */
+  public long peek(long position, ToLongFunction<EventRecord> number) throws IOException {
+    try {
+      return peek(position, number, PEEK_BYTES);
+    } catch (ReadLimitException e) {
+      peeking.lock();
+      try {
+        return peek(position, number, Long.MAX_VALUE);
+      } finally {
+        peeking.unlock();
+      }
+    }
+  }
+
+  private long peek(long position, ToLongFunction<EventRecord> number, long bytesMax)
+      throws IOException {
+    return OpenFiles.read(
+        () -> {
+          RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax);
+          return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
+        });
   }
 
   // ---- changing the list

@@ -46,6 +46,17 @@ public final class OffsetIndex {
 
   /** The offset from which to scan for an event or its successor. */
   int before(long position) {
+    int n = countUpTo(position);
+    return n == 0 ? WalDirectory.SEGMENT_HEAD : offset(n - 1);
+  }
+
+  /** The position from which that scan finds events. */
+  int positionBefore(long position) {
+    int n = countUpTo(position);
+    return n == 0 ? 0 : position(n - 1);
+  }
+
+  private int countUpTo(long position) {
     int low = 0;
     int high = count;
     int[] a = samples;
@@ -57,7 +68,7 @@ public final class OffsetIndex {
         high = middle;
       }
     }
-    return low == 0 ? WalDirectory.SEGMENT_HEAD : a[2 * low - 1];
+    return low;
   }
 
   int count() {

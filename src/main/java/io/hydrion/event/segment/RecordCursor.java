@@ -117,6 +117,29 @@ public final class RecordCursor {
     return false;
   }
 
+  /** Goes to the last record at or before a position; false if there is none. */
+  public boolean previous(long position) throws IOException {
+    long last = position;
+    while (last >= 0 && !moveToRecord(last)) {
+      // A gap: look at the records from the last known one up to it.
+      EventSegment in = segments.of(last);
+      long from = in.first() + in.offsets().positionBefore(last - in.first());
+      long found = from - 1;
+      seek(from);
+      while (next() && record.position() < last) {
+        found = record.position();
+      }
+      last = found;
+    }
+    return last >= 0;
+  }
+
+  /** Goes to the record at a position; false if there is none. */
+  public boolean moveToRecord(long position) throws IOException {
+    seek(position);
+    return next() && record.position() == position;
+  }
+
   /** As {@link #next}, but passes over what is lost. */
   boolean nextWhole() throws IOException {
     while (true) {

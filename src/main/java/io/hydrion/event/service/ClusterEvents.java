@@ -48,7 +48,8 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     this.cluster = cluster;
   }
 
-  private static int slot(byte[] stream) {
+  @Override
+  public int slot(byte[] stream) {
     return Slots.of(stream, 0, stream.length);
   }
 
@@ -83,7 +84,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     if (owner == null || !cluster.isUp()) {
       throw down();
     }
-    return ask(owner, question);
+    return ask(owner.id(), question);
   }
 
   @Override
@@ -91,21 +92,41 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     if (!cluster.isUp()) {
       throw down();
     }
+    return owners().stream().map(owner -> ask(owner, question)).toList();
+  }
+
+  @Override
+  public BitSet servedSlots() {
+    BitSet slots = new BitSet();
+    TopologyView view = cluster.view();
+    if (cluster.isUp()) {
+      view.topology().slots(cluster.id()).stream()
+          .filter(slot -> !view.isHeld(slot))
+          .forEach(slots::set);
+    }
+    return slots;
+  }
+
+  @Override
+  public String name() {
+    return cluster.id();
+  }
+
+  @Override
+  public List<String> owners() {
     Topology topology = cluster.view().topology();
-    return topology.nodes().stream()
-        .filter(node -> topology.hasSlots(node.id()))
-        .map(node -> ask(node, question))
-        .toList();
+    return topology.nodes().stream().map(Node::id).filter(topology::hasSlots).toList();
   }
 
   private static AppendException down() {
     return new AppendException(Reason.BUSY, "the cluster is down; try again", -1);
   }
 
-  private CompletableFuture<byte[]> ask(Node node, byte[] question) {
-    return cluster.view().isSelf(node)
+  @Override
+  public CompletableFuture<byte[]> ask(String node, byte[] question) {
+    return node.equals(cluster.id())
         ? answer(question)
-        : Objects.requireNonNull(migrations.get()).askStreams(node.id(), question, ANSWER_MILLIS);
+        : Objects.requireNonNull(migrations.get()).askStreams(node, question, ANSWER_MILLIS);
   }
 
   // ---- for moves of slots

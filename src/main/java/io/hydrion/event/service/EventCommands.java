@@ -9,12 +9,12 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.ScavengeReport;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.service.EventService.Operation;
-import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
@@ -50,6 +50,9 @@ public final class EventCommands {
 
   private static final String FIELDS = "[ID id] [TYPE type] [METADATA metadata]";
   private static final String CONDITION = "condition=[NX | XX | VERSION version]";
+
+  private static final String TYPES = " [TYPE type [TYPE type ...]]";
+  private static final String FILTER = TYPES + " [PREFIX prefix]";
 
   private final EventService events;
 
@@ -93,7 +96,7 @@ public final class EventCommands {
                 "event",
                 SINCE,
                 READONLY | ALONE,
-                "stream:key [FROM version] [COUNT count] [WITHDELETED]")
+                "stream:key [FROM version] [COUNT count] [WITHDELETED] [REV]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = events returned")
             .summary("Returns events of a stream, from a version on.")
@@ -104,7 +107,7 @@ public final class EventCommands {
                 "event",
                 SINCE,
                 READONLY | ALONE,
-                "[FROM position:integer] [COUNT count] [WITHDELETED]")
+                "[FROM position:integer] [COUNT count] [WITHDELETED] [REV]" + FILTER)
             .complexity("O(N), N = events returned")
             .summary("Returns events of all streams, from a position on.")
             .run(this::readAll),
@@ -112,9 +115,22 @@ public final class EventCommands {
             .complexity("O(N), N = records")
             .summary("Appends events from a backup, with their versions, IDs and times.")
             .run(this::restore),
+        row(
+                "EVENT.RETAIN",
+                -2,
+                "event",
+                SINCE,
+                WRITE | ALONE,
+                "stream:key [MAXCOUNT count] [MAXAGE milliseconds]")
+            .keys(1, 1, 1, "RW DELETE")
+            .complexity("O(log(N)), N = events of the stream")
+            .summary("Sets how many events a stream keeps, and for how long.")
+            .run(this::retain),
         row("EVENT.SCAVENGE", 1, "event", SINCE, ADMIN | ALONE, "")
             .complexity("O(N), N = events on the disk")
-            .summary("Takes what was deleted off the disk, and replies when that is done.")
+            .summary(
+                "Takes what was deleted or has expired off the disk, and replies when that is"
+                    + " done.")
             .run(this::scavenge),
         snapshot(),
         row(
@@ -123,7 +139,7 @@ public final class EventCommands {
                 "event",
                 SINCE,
                 PUBSUB | ALONE | WHILE_SUBSCRIBED,
-                "stream:key [FROM version:string]")
+                "stream:key [FROM version:string]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
             .summary("Sends the events of a stream from a version on, and then each new one.")
@@ -134,7 +150,7 @@ public final class EventCommands {
                 "event",
                 SINCE,
                 PUBSUB | ALONE | WHILE_SUBSCRIBED,
-                "[FROM position]")
+                "[CLUSTER] [FROM position]" + FILTER)
             .complexity("O(1)")
             .summary("Sends the events of all streams from a position on, and then each new one.")
             .run(this::subscribeAll),
@@ -307,7 +323,9 @@ public final class EventCommands {
   }
 
   private static void versions(RespWriter out, StreamVersions versions) {
-    out.map(4);
+    Retention retention = versions.retention();
+    boolean hasRetention = !retention.equals(Retention.NONE);
+    out.map(hasRetention ? 6 : 4);
     out.bulk("events");
     out.integer(versions.count());
     out.bulk("version");
@@ -316,6 +334,12 @@ public final class EventCommands {
     out.integer(versions.first());
     out.bulk("next-version");
     out.integer(versions.next());
+    if (hasRetention) {
+      out.bulk("max-count");
+      out.integer(retention.maxCount());
+      out.bulk("max-age");
+      out.integer(retention.maxAgeMillis());
+    }
   }
 
   private void read(Request request, RespWriter out) {
@@ -341,7 +365,7 @@ public final class EventCommands {
 
   private void read(Request request, @Nullable String stream, int firstOption) {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
-    Selection which = new Selection(stream, options.from, options.includesDeleted);
+    Selection which = options.selection(request, stream, false);
     replyRead(request, reads -> reads.read(which, options.count), EventCommands::events);
   }
 
@@ -361,6 +385,15 @@ public final class EventCommands {
           return true;
         },
         (to, done) -> to.ok());
+  }
+
+  private void retain(Request request, RespWriter out) {
+    String stream = stream(request, 1);
+    EventOptions options = EventOptions.parse(request, 2, EventOptions.RETAIN);
+    reply(
+        request,
+        store -> store.setRetention(stream, new Retention(options.maxCount, options.maxAge)).join(),
+        (to, where) -> to.ok());
   }
 
   private void scavenge(Request request, RespWriter out) {
@@ -441,22 +474,16 @@ public final class EventCommands {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.SUBSCRIBE);
     Session session = request.session();
     String name = request.command().name();
+    Selection which = options.selection(request, stream, true);
+    boolean isNewOnly = options.isNewOnly(request);
     await(
         request,
-        store -> {
-          long from = options.from == EventOptions.NEW ? end(store, stream) : options.from;
-          Selection which = new Selection(stream, from, false);
-          return events.subscriptions().add(session, store, which);
-        },
+        store ->
+            events.subscriptions().add(session, store, StoreReads.start(store, which, isNewOnly)),
         (again, reply, begin) -> {
           EventReplies.confirmation(reply, name, stream, session);
           again.afterReply(begin);
         });
-  }
-
-  /** Where the next event will be. */
-  private static long end(EventStore store, @Nullable String stream) throws IOException {
-    return stream == null ? store.end() : store.versions(stream).next();
   }
 
   private void unsubscribe(Request request, RespWriter out) {

@@ -1,12 +1,15 @@
 package io.hydrion.event.service;
 
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Selection;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The options of EVENT.* commands, as they are unless they are given. */
@@ -14,11 +17,12 @@ public final class EventOptions {
   static final List<String> CONDITION = List.of("nx", "xx", "version");
   static final List<String> APPEND =
       List.of("id", "type", "metadata", "event", "nx", "xx", "version");
-  static final List<String> READ = List.of("from", "count", "withdeleted");
-  static final List<String> SUBSCRIBE = List.of("from");
+  static final List<String> READ = List.of("from", "count", "withdeleted", "rev", "type", "prefix");
+  static final List<String> SUBSCRIBE = List.of("from", "type", "prefix", "cluster");
+  static final List<String> RETAIN = List.of("maxcount", "maxage");
 
-  /** FROM $: only what will be appended. */
-  static final long NEW = -1;
+  /** The options without an operand. */
+  private static final Set<String> FLAGS = Set.of("nx", "xx", "withdeleted", "rev", "cluster");
 
   private static final int COUNT = 1000;
 
@@ -27,12 +31,21 @@ public final class EventOptions {
 
   private int dataAt;
   private String id = "";
-  private String type = "";
+
   private String metadata = "";
   long expected = EventStore.ANY_VERSION;
-  long from;
   int count = COUNT;
-  boolean includesDeleted;
+  long maxCount;
+  long maxAge;
+
+  /** The index of the operand of FROM; 0 without it. */
+  private int fromAt;
+
+  private boolean includesDeleted;
+  private boolean isBackward;
+  private boolean isOfCluster;
+  private final List<String> types = new ArrayList<>();
+  private String prefix = "";
   private boolean hasCondition;
 
   private EventOptions() {}
@@ -49,11 +62,11 @@ public final class EventOptions {
       int option = i;
       String name =
           allowed.stream().filter(word -> request.is(option, word)).findFirst().orElse("");
-      boolean isAlone = name.equals("nx") || name.equals("xx") || name.equals("withdeleted");
+      boolean isAlone = FLAGS.contains(name);
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
         throw new CommandError(Errors.SYNTAX);
       }
-      String error = options.set(request, name, i, allowed);
+      String error = options.set(request, name, i);
       if (error != null) {
         throw new CommandError(error);
       }
@@ -61,17 +74,43 @@ public final class EventOptions {
     return options;
   }
 
+  /** Whether a subscription is only for what will be appended. */
+  boolean isNewOnly(Request request) {
+    return fromAt > 0 && request.is(fromAt, "$");
+  }
+
+  /** What a read or a subscription selects of a stream, or of all (null). */
+  Selection selection(Request request, @Nullable String stream, boolean isLive) {
+    long from = isBackward ? Selection.END : 0;
+    String clusterFrom = null;
+    if (isOfCluster) {
+      clusterFrom = fromAt == 0 ? "0" : Objects.requireNonNullElse(request.utf8(fromAt), "");
+    } else if (fromAt > 0 && !(isLive && isNewOnly(request))) {
+      from = request.integer(fromAt);
+      if (from < (isBackward ? -1 : 0)) {
+        throw new CommandError(Errors.NOT_INTEGER);
+      }
+    }
+    try {
+      return new Selection(
+          stream, from, includesDeleted, isBackward, Set.copyOf(types), prefix, clusterFrom);
+    } catch (IllegalArgumentException e) {
+      throw new CommandError("ERR " + e.getMessage());
+    }
+  }
+
   /** Ends the event of an append that is being read, and returns all so far. */
   List<NewEvent> endEvent(Request request) {
-    events.add(new NewEvent(id, type, request.copy(dataAt), metadata));
+    events.add(
+        new NewEvent(id, types.isEmpty() ? "" : types.getLast(), request.copy(dataAt), metadata));
     id = "";
-    type = "";
+    types.clear();
     metadata = "";
     return events;
   }
 
   /** Takes an option whose operand is at a position; returns what is wrong with it. */
-  private @Nullable String set(Request request, String name, int i, List<String> allowed) {
+  private @Nullable String set(Request request, String name, int i) {
     switch (name) {
       case "nx", "xx", "version" -> {
         if (hasCondition) {
@@ -89,13 +128,11 @@ public final class EventOptions {
               default -> request.longAt(i);
             };
       }
-      case "from" -> {
-        boolean isNew = allowed.equals(SUBSCRIBE) && request.is(i, "$");
-        if (!isNew && (!request.isLong(i) || request.longAt(i) < 0)) {
-          return Errors.NOT_INTEGER;
-        }
-        from = isNew ? NEW : request.longAt(i);
-      }
+      case "from" -> fromAt = i;
+      case "rev" -> isBackward = true;
+      case "cluster" -> isOfCluster = true;
+      case "maxcount" -> maxCount = request.integer(i);
+      case "maxage" -> maxAge = request.integer(i);
       case "count" -> {
         if (!request.isLong(i) || request.longAt(i) < 1) {
           return Errors.NOT_POSITIVE;
@@ -116,7 +153,8 @@ public final class EventOptions {
         }
         switch (name) {
           case "id" -> id = text;
-          case "type" -> type = text;
+          case "prefix" -> prefix = text;
+          case "type" -> types.add(text);
           default -> metadata = text;
         }
       }

@@ -12,8 +12,15 @@ public final class EventReplies {
 
   /** An event, as a map. */
   public static void event(RespWriter out, Event event) {
+    if (event.isCheckpoint()) {
+      out.map(1);
+      out.bulk("checkpoint");
+      out.bulk(event.checkpoint());
+      return;
+    }
     boolean hasMetadata = !event.metadata().isEmpty();
-    out.map(7 + (hasMetadata ? 1 : 0) + (event.isDeletion() ? 1 : 0));
+    boolean isNotice = event.isDeletion() || event.isTruncation();
+    out.map(7 + (hasMetadata ? 1 : 0) + (isNotice ? 1 : 0));
     out.bulk("position");
     out.integer(event.position());
     out.bulk("stream");
@@ -32,8 +39,8 @@ public final class EventReplies {
     }
     out.bulk("data");
     out.bulk(event.data());
-    if (event.isDeletion()) {
-      out.bulk("deleted");
+    if (isNotice) {
+      out.bulk(event.isDeletion() ? "deleted" : "truncated");
       out.integer(1);
     }
   }
@@ -45,9 +52,13 @@ public final class EventReplies {
    */
   static void message(RespWriter out, @Nullable String stream, Event event) {
     out.push(3);
-    out.bulk("event");
+    out.bulk(event.isCheckpoint() ? "checkpoint" : "event");
     name(out, stream);
-    event(out, event);
+    if (event.isCheckpoint()) {
+      out.bulk(event.checkpoint());
+    } else {
+      event(out, event);
+    }
   }
 
   /**

@@ -16,6 +16,9 @@ final class AppendRequest {
   /** The approximate memory overhead of a request. */
   private static final int OVERHEAD = 256;
 
+  /** The version of a request that raises a stream's floor, and keeps its retention. */
+  static final long KEEP_RETENTION = -1;
+
   final EventRecord.Kind kind;
 
   /** The digest of the stream's name. */
@@ -61,7 +64,7 @@ final class AppendRequest {
   boolean mayFollowGap;
 
   /** The location and time of a record in the store it is copied from. */
-  record Original(AppendResult where, long timeMillis) {}
+  record Original(AppendResult where, long timeMillis, boolean isMoved) {}
 
   AppendRequest(EventRecord.Kind kind, Digest stream, Content content, long version) {
     this(kind, stream, content, version, null);
@@ -102,7 +105,7 @@ final class AppendRequest {
         stream,
         record.content(),
         record.version(),
-        new Original(where, record.timeMillis()));
+        new Original(where, record.timeMillis(), record.isMoved()));
   }
 
   /** This request and those that follow it in the same append. */
@@ -153,6 +156,14 @@ final class AppendRequest {
   boolean isWritten() {
     AppendResult place = where;
     return place != null && !place.isDuplicate();
+  }
+
+  /** Whether the index gets its position, rather than a tombstone. */
+  boolean isListed() {
+    return switch (kind) {
+      case EVENT, ERASED, SNAPSHOT, NO_SNAPSHOT -> true;
+      case DELETION, RESET, RETENTION -> false;
+    };
   }
 
   /** The index key of its events. */

@@ -105,8 +105,11 @@ final class Appender {
   private byte[] buffer = new byte[SegmentWriter.ROOM + BATCH];
   private int to;
 
-  /** The tombstones of this turn's deletions and resets. */
+  /** The tombstones of this turn's deletions, resets and retentions. */
   private final Map<Digest, Long> deletions = new HashMap<>();
+
+  /** As of the requests that this turn has taken. */
+  private final Retentions retentions;
 
   Appender(
       EventIndex index,
@@ -128,6 +131,7 @@ final class Appender {
     this.clock = clock;
     this.threads = threads;
     this.subscriptions = subscriptions;
+    retentions = new Retentions(index, segments, clock, this::deletedBefore);
   }
 
   /** The position after the last event that was acknowledged; any thread. */
@@ -260,9 +264,10 @@ final class Appender {
   // ---- taking turns
 
   /** Takes turns until {@link #stop} is called and nothing is left to do. */
-  void run() {
+  void run(Runnable betweenTurns) {
     try {
       while (!isClosing || !queue.isEmpty()) {
+        betweenTurns.run();
         if (!runOnce()) {
           parked = Thread.currentThread();
           if (queue.isEmpty() && !isClosing) {
@@ -279,6 +284,16 @@ final class Appender {
       refuseAll();
       throw e;
     }
+  }
+
+  boolean isClosing() {
+    return isClosing;
+  }
+
+  /** Whether requests for a stream are taken here, rather than passed on. */
+  boolean serves(byte[] stream) {
+    StreamRouter current = router;
+    return current == null || current.serves(stream);
   }
 
   void stop() {
@@ -387,7 +402,7 @@ final class Appender {
   /** Takes the events of an append out of the index again. */
   private void undo(AppendRequest first) {
     for (AppendRequest part : first.parts().reversed()) {
-      if (part.isWritten() && part.kind != Kind.DELETION && part.kind != Kind.RESET) {
+      if (part.isWritten() && part.isListed()) {
         index.recent().undo(part.indexed(), part.idDigest);
         part.where = null;
       }
@@ -426,6 +441,9 @@ final class Appender {
         check(request, nextVersion);
       } else if (request.kind == Kind.SNAPSHOT) {
         checkSnapshot(request);
+      } else if (request.kind == Kind.RETENTION) {
+        retain(request, nextVersion);
+        return;
       }
       accept(request, next, nextVersion, clock.millis());
     } catch (AppendException e) {
@@ -434,6 +452,14 @@ final class Appender {
       segments.health().readFailed(e);
       request.fail(Reason.NOT_WRITTEN, e);
     }
+  }
+
+  /** Sets a stream's retention, and its floor to what has expired so far. */
+  private void retain(AppendRequest request, long nextVersion) throws IOException {
+    if (request.version == AppendRequest.KEEP_RETENTION) {
+      Retentions.encode(retentions.of(request.key), request.content.data());
+    }
+    accept(request, next, retentions.first(request.key, nextVersion, end), clock.millis());
   }
 
   /** Appends a record at the position it has in another store, unless it is already there. */
@@ -459,8 +485,7 @@ final class Appender {
 
   /** Appends a record of a stream that moves here, unless an earlier move has left it here. */
   private void adopt(AppendRequest request, AppendRequest.Original original) throws IOException {
-    StreamRouter current = router;
-    if (request.isRestored && current != null && !current.serves(request.streamName)) {
+    if (request.isRestored && !serves(request.streamName)) {
       throw new AppendException(Reason.BUSY, "this node does not serve the stream now", -1);
     }
     Digest stream = request.indexed();
@@ -468,19 +493,25 @@ final class Appender {
     long version = original.where().version();
     boolean isThere =
         switch (request.kind) {
-          case SNAPSHOT, NO_SNAPSHOT -> false;
+          case SNAPSHOT, NO_SNAPSHOT, RETENTION -> false;
           case RESET -> true; // it is about the other store
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
         };
     if (isThere) {
       request.where = new AppendResult(next, version, true);
-    } else if (version == nextVersion || request.kind.isOfSnapshots()) {
+    } else if (version == nextVersion
+        || request.kind.isOfSnapshots()
+        || request.kind == Kind.RETENTION) {
       long wanted =
           request.isRestored
               ? Math.min(request.position(), writer.segment().first() + SPAN_MAX)
               : next;
-      accept(request, Math.max(next, wanted), nextVersion, original.timeMillis());
+      long stored =
+          request.kind == Kind.RETENTION
+              ? Math.max(retentions.floor(stream), Math.min(version, nextVersion))
+              : nextVersion;
+      accept(request, Math.max(next, wanted), stored, original.timeMillis());
     } else {
       throw new AppendException(
           Reason.DIVERGED,
@@ -577,7 +608,12 @@ final class Appender {
             timeMillis,
             request.content,
             request.following != null);
-    if (request.kind == Kind.DELETION) {
+    if (request.isMoved || (request.original != null && request.original.isMoved())) {
+      EventRecord.markMoved(buffer, request.offset + SegmentWriter.ROOM);
+    }
+    if (request.kind == Kind.RETENTION) {
+      retentions.index(request.key, position, nextVersion, request.content.data(), deletions::put);
+    } else if (request.kind == Kind.DELETION) {
       deletions.put(request.key, nextVersion);
     } else if (request.kind == Kind.RESET) {
       deletions.put(request.stream.ofGenerations(), position + 1);

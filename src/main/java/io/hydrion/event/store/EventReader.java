@@ -18,10 +18,13 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Reads events that have been acknowledged, a page at a time. Thread-safe. */
@@ -29,6 +32,19 @@ final class EventReader {
   /** A page ends with the event that brings it to this size. */
   private static final int PAGE_BYTES = 1 << 20;
 
+  /** A page with a filter ends when it has looked at this many bytes. */
+  private static final int SCAN_BYTES = 16 << 20;
+
+  /** What a record counts for besides its size, so that a page looks at up to 16,384. */
+  private static final int SCAN_OVERHEAD = 1024;
+
+  /** For how many streams an {@link Expiry} remembers the answer. */
+  private static final int REMEMBERED_MAX = 4096;
+
+  /** How many positions of a stream are looked up at once. */
+  private static final int POSITIONS_MAX = 1024;
+
+  final Retentions retentions;
   private final EventIndex index;
   private final EventSegments segments;
   private final LongSupplier end;
@@ -44,7 +60,8 @@ final class EventReader {
   /**
    * @param end the position after the last event that may be seen
    */
-  EventReader(EventIndex index, EventSegments segments, LongSupplier end) {
+  EventReader(EventIndex index, EventSegments segments, Retentions retentions, LongSupplier end) {
+    this.retentions = retentions;
     this.index = index;
     this.segments = segments;
     this.end = end;
@@ -75,8 +92,9 @@ final class EventReader {
   }
 
   /** As {@link #page} of all events, with the deletions among them. */
-  Page pageWithDeletions(Selection which, int most, long bytesMax) throws IOException {
-    return reporting(() -> pageOfAll(which, most, bytesMax, record -> true, true));
+  Page pageWithDeletions(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
+      throws IOException {
+    return reporting(() -> pageOfAll(which, most, bytesMax, filter, true));
   }
 
   /** Runs a read, and reports damage that it meets, also in the index. */
@@ -101,15 +119,18 @@ final class EventReader {
       Selection which, int most, long bytesMax, Predicate<EventRecord> filter, boolean hasDeletions)
       throws IOException {
     long to = end.getAsLong();
+    boolean isBackward = which.isBackward();
     List<Event> events = new ArrayList<>();
-    long next = which.from();
+    long next = isBackward ? Math.min(which.from(), to - 1) : which.from();
     RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
-    cursor.seek(next);
+    cursor.seek(Math.max(0, next));
+    Expiry expiry = expiry();
+    long scanLeft = scanMax(which);
     int bytes = 0;
-    while (events.size() < most && bytes < PAGE_BYTES) {
+    while (events.size() < most && bytes < PAGE_BYTES && scanLeft > 0) {
       try {
-        if (!cursor.next()) {
-          return new Page(events, Math.max(next, to), true);
+        if (isBackward ? !cursor.previous(next) : !cursor.next()) {
+          return new Page(events, isBackward ? -1 : Math.max(next, to), true);
         }
       } catch (LogDamageException e) {
         if (events.isEmpty()) {
@@ -118,22 +139,114 @@ final class EventReader {
         break; // the next page fails
       }
       EventRecord record = cursor.record();
-      if (isSeen(record, which.includesDeleted(), hasDeletions) && filter.test(record)) {
+      Event event =
+          hasPrefix(record, which) && filter.test(record)
+              ? seen(record, which, hasDeletions, expiry)
+              : null;
+      if (event != null) {
         bytes = add(bytes, record, bytesMax);
-        events.add(record.event());
+        events.add(event);
       }
-      next = record.position() + 1;
+      scanLeft -= SCAN_OVERHEAD + record.size();
+      next = record.position() + (isBackward ? -1 : 1);
     }
     return new Page(events, next, false);
   }
 
-  private boolean isSeen(EventRecord record, boolean includesDeleted, boolean hasDeletions)
-      throws IOException {
+  /** Only readers that get checkpoints can go on after a page without events. */
+  private static long scanMax(Selection which) {
+    return which.isFiltered() || which.clusterFrom() != null ? SCAN_BYTES : Long.MAX_VALUE;
+  }
+
+  private static boolean hasPrefix(EventRecord record, Selection which) {
+    return which.prefix().isEmpty() || record.streamName().startsWith(which.prefix());
+  }
+
+  private static boolean isWantedEvent(EventRecord record, Selection which) {
+    return record.kind() == EventRecord.Kind.EVENT
+        && (which.types().isEmpty() || which.types().contains(record.type()));
+  }
+
+  /** What a reader of all events gets for a record. A stream's last expired event tells of all. */
+  private @Nullable Event seen(
+      EventRecord record, Selection which, boolean hasDeletions, Expiry expiry) throws IOException {
     return switch (record.kind()) {
-      case EVENT -> includesDeleted ? !isReset(record) : !isDeleted(record);
-      case DELETION -> hasDeletions && !isReset(record);
-      case ERASED, SNAPSHOT, NO_SNAPSHOT, RESET -> false;
+      case EVENT, ERASED -> {
+        long first = expiry.first(record);
+        boolean isNotice = record.version() == first - 1;
+        boolean isDue = isNotice || (record.version() >= first && isWantedEvent(record, which));
+        if (!isDue || (which.includesDeleted() ? isReset(record) : isDeleted(record))) {
+          yield null;
+        }
+        yield isNotice
+            ? Event.truncation(record.position(), record.streamName(), first)
+            : record.event();
+      }
+      case DELETION -> hasDeletions && !isReset(record) ? record.event() : null;
+      case SNAPSHOT, NO_SNAPSHOT, RESET, RETENTION -> null;
     };
+  }
+
+  Expiry expiry() throws IOException {
+    return new Expiry(retentions.isUsed());
+  }
+
+  /** Says what has expired, for one scan of the log. Not thread-safe. */
+  final class Expiry {
+    final boolean isUsed;
+    private final Map<Digest, Long> firsts = new HashMap<>();
+
+    private Expiry(boolean isUsed) {
+      this.isUsed = isUsed;
+    }
+
+    /** The first version of a record's stream that has not expired. */
+    long first(EventRecord record) throws IOException {
+      if (!isUsed) {
+        return 0;
+      }
+      Digest name = record.stream(index.seed());
+      Long first = firsts.get(name);
+      if (first == null) {
+        if (firsts.size() == REMEMBERED_MAX) {
+          firsts.clear();
+        }
+        first = firstRetained(index.current(name));
+        firsts.put(name, first);
+      }
+      return first;
+    }
+  }
+
+  private long firstRetained(Digest stream) throws IOException {
+    return retentions.position(stream) < 0
+        ? 0
+        : retentions.first(stream, nextVersion(stream), end.getAsLong());
+  }
+
+  private long nextVersion(Digest stream) throws IOException {
+    return OpenFiles.read(() -> last(stream, end())).version() + 1;
+  }
+
+  /** Whether an event has expired for good. */
+  boolean isBelowFloor(EventRecord record) throws IOException {
+    return index.hasDeletions()
+        && record.version() < retentions.floor(index.current(record.stream(index.seed())));
+  }
+
+  /** Whether a record is the newest about the retention of its stream. */
+  boolean isLastRetention(EventRecord record) throws IOException {
+    return retentions.position(index.current(record.stream(index.seed()))) == record.position();
+  }
+
+  /** The position after the last record that may be seen. */
+  long end() {
+    return end.getAsLong();
+  }
+
+  /** See {@link EventSegments#peek}. */
+  long peek(long position, ToLongFunction<EventRecord> number) throws IOException {
+    return position < 0 || position >= end() ? 0 : segments.peek(position, number);
   }
 
   /** Whether the stream of an event or a snapshot has been deleted or reset since. */
@@ -163,37 +276,58 @@ final class EventReader {
       throws IOException {
     long to = end.getAsLong();
     Digest digest = key(stream);
-    long next = which.from();
-    if (!which.includesDeleted()) {
-      next = Math.max(next, index.deletedBefore(digest));
-    }
+    boolean isBackward = which.isBackward();
+    long undeleted = which.includesDeleted() ? 0 : index.deletedBefore(digest);
+    long first = Math.max(undeleted, firstRetained(digest));
+    long next =
+        isBackward
+            ? Math.min(which.from(), last(digest, to).version())
+            : Math.max(which.from(), first);
     List<Event> events = new ArrayList<>();
+    if (!isBackward && first > Math.max(which.from(), undeleted)) {
+      events.add(Event.truncation(-1, stream, first));
+    }
     RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
+    long scanLeft = scanMax(which);
     int bytes = 0;
-    while (events.size() < most && bytes < PAGE_BYTES) {
-      long[] positions = index.positions(digest, next, most - events.size(), to);
-      if (positions.length == 0) {
-        return new Page(events, next, true);
+    while (events.size() < most && bytes < PAGE_BYTES && scanLeft > 0) {
+      int count =
+          which.isFiltered() ? POSITIONS_MAX : Math.min(most - events.size(), POSITIONS_MAX);
+      if (isBackward) {
+        count = Math.clamp(next + 1 - first, 0, count);
       }
-      for (int i = 0; i < positions.length && bytes < PAGE_BYTES; i++) {
-        EventRecord record = read(cursor, positions[i]);
+      long[] positions = index.positions(digest, isBackward ? next + 1 - count : next, count, to);
+      if (positions.length == 0) {
+        return new Page(events, isBackward ? -1 : next, true);
+      }
+      for (int i = 0;
+          i < positions.length && events.size() < most && bytes < PAGE_BYTES && scanLeft > 0;
+          i++) {
+        EventRecord record = read(cursor, positions[isBackward ? positions.length - 1 - i : i]);
         if (record.version() != next) {
           throw new LogDamageException(
               "", -1, "Damage has taken version " + next + " of the stream");
         }
-        if (record.kind() == EventRecord.Kind.EVENT) {
+        if (isWantedEvent(record, which)) {
           bytes = add(bytes, record, bytesMax);
           events.add(record.event(stream));
+        } else if (record.kind() == EventRecord.Kind.ERASED
+            && !isBackward
+            && next < retentions.floor(digest)) {
+          // It has been erased just now: a page from here tells of that.
+          return events.isEmpty()
+              ? pageOfStream(which.from(next), stream, most, bytesMax)
+              : new Page(events, next, false);
         }
-        next = record.version() + 1;
+        scanLeft -= SCAN_OVERHEAD + record.size();
+        next += isBackward ? -1 : 1;
       }
     }
     return new Page(events, next, false);
   }
 
   private EventRecord read(RecordCursor cursor, long position) throws IOException {
-    cursor.seek(position);
-    if (!cursor.next() || cursor.record().position() != position) {
+    if (!cursor.moveToRecord(position)) {
       EventSegment segment = segments.of(position);
       throw new LogDamageException(
           segment.file().toString(), -1, segment.file() + " lacks the event " + position);
@@ -205,14 +339,15 @@ final class EventReader {
     Digest stream = key(name);
     return OpenFiles.read(
         () -> {
-          long first = index.deletedBefore(stream);
-          return new StreamVersions(first, Math.max(first, last(stream).version() + 1));
+          long deleted = index.deletedBefore(stream);
+          long first = Math.max(deleted, firstRetained(stream));
+          return new StreamVersions(
+              first, Math.max(first, nextVersion(stream)), deleted, retentions.of(stream));
         });
   }
 
   /** The position and version of a stream's last visible event; both are -1 if there is none. */
-  private AppendResult last(Digest stream) throws IOException {
-    long to = end.getAsLong();
+  private AppendResult last(Digest stream, long to) throws IOException {
     for (long i = index.nextVersion(stream) - 1; i >= 0; i--) {
       long[] position = index.positions(stream, i, 1, to);
       if (position.length > 0) {
@@ -247,7 +382,7 @@ final class EventReader {
 
   /** The position of a stream's newest snapshot or snapshot tombstone; -1 if there is neither. */
   private long lastSnapshot(Digest stream) throws IOException {
-    return last(stream.ofSnapshots()).position();
+    return last(stream.ofSnapshots(), end()).position();
   }
 
   @Nullable StoredSnapshot snapshot(String name, long bytesMax) throws IOException {

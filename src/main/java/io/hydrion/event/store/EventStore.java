@@ -4,6 +4,7 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.ScavengeReport;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
@@ -139,7 +140,11 @@ public final class EventStore implements Closeable {
     Environment environment = Environment.system(clock, disk, recentBytesMax);
     try {
       EventStore store = new EventStore(directory, durability, environment);
-      store.thread = Thread.ofPlatform().daemon().name("event-appender").start(store.appender::run);
+      store.thread =
+          Thread.ofPlatform()
+              .daemon()
+              .name("event-appender")
+              .start(() -> store.appender.run(store.scavenger::sweepIfDue));
       return store;
     } catch (IOException | RuntimeException e) {
       environment.threads.stop();
@@ -169,12 +174,14 @@ public final class EventStore implements Closeable {
               environment.recentBytesMax);
       writer =
           new SegmentWriter(segments, end, environment.segmentBytes, durability.isSyncedEach());
-      fillIndex(segments, end);
+      Retentions retentions =
+          new Retentions(index, segments, environment.clock, index::deletedBefore);
+      fillIndex(segments, retentions, end);
       appender =
           new Appender(
               index, segments, writer, end, durability, environment.clock, threads, subscriptions);
-      reader = new EventReader(index, segments, appender::end);
-      scavenger = new Scavenger(segments, reader, writer);
+      reader = new EventReader(index, segments, retentions, appender::end);
+      scavenger = new Scavenger(segments, reader, writer, appender, threads, environment.clock);
     } catch (IOException | RuntimeException e) {
       files.close();
       lock.close();
@@ -186,7 +193,8 @@ public final class EventStore implements Closeable {
    * Indexes the events that the index files do not cover yet. If damage has taken some, the index
    * is incomplete: it stays in memory, and the store is only read.
    */
-  private void fillIndex(EventSegments segments, long end) throws IOException {
+  private void fillIndex(EventSegments segments, Retentions retentions, long end)
+      throws IOException {
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(index.end());
     LogDamageException loss = null;
@@ -221,6 +229,9 @@ public final class EventStore implements Closeable {
         }
         case DELETION -> index.delete(stream, record.version());
         case RESET -> index.delete(name.ofGenerations(), record.position() + 1);
+        case RETENTION ->
+            retentions.index(
+                stream, record.position(), record.version(), record.data(), index::delete);
         case SNAPSHOT, NO_SNAPSHOT -> {
           Digest snapshots = stream.ofSnapshots();
           index.recent().add(snapshots, index.nextVersion(snapshots), record.position());
@@ -328,6 +339,17 @@ public final class EventStore implements Closeable {
     checkVersion(expectedVersion);
     return appender.submit(
         new AppendRequest(Kind.DELETION, reader.digest(name), name, Bytes.EMPTY, expectedVersion));
+  }
+
+  /**
+   * Sets which events a stream keeps, even before it has any. Others are hidden at once, and later
+   * removed from disk. Versions go on, and a longer retention brings nothing back.
+   */
+  public CompletableFuture<AppendResult> setRetention(String stream, Retention retention) {
+    byte[] name = name(stream);
+    byte[] data = new byte[Retentions.BYTES];
+    Retentions.encode(retention, data);
+    return appender.submit(new AppendRequest(Kind.RETENTION, reader.digest(name), name, data, 0));
   }
 
   private static byte[] name(String stream) {
@@ -468,8 +490,9 @@ public final class EventStore implements Closeable {
   // ---- maintenance
 
   /**
-   * Removes old snapshots and the events of deleted streams from disk, in the background. Their ids
-   * stay reserved and no position changes. The active segment is left for a later run.
+   * Removes old snapshots, expired events and those of deleted streams from disk, in the
+   * background. Their ids stay reserved and no position changes. The active segment is left for a
+   * later run.
    */
   public CompletableFuture<ScavengeReport> scavenge() {
     CompletableFuture<ScavengeReport> report = new CompletableFuture<>();
@@ -492,7 +515,7 @@ public final class EventStore implements Closeable {
     return CompletableFuture.runAsync(
         () -> {
           try {
-            scavenger.purge(appender);
+            scavenger.purge();
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
@@ -502,6 +525,7 @@ public final class EventStore implements Closeable {
 
   /** Does what the appending thread would do now; for a store without one. */
   boolean runOnce() {
+    scavenger.sweepIfDue();
     return appender.runOnce();
   }
 

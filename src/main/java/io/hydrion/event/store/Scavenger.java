@@ -1,34 +1,68 @@
 package io.hydrion.event.store;
 
+import io.hydrion.event.AppendException;
 import io.hydrion.event.ScavengeReport;
+import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.event.segment.SegmentRewrite;
 import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Removes records that can no longer be read from segments. Used by one thread at a time, while
  * others read and append.
  *
- * <p>An event of a deleted stream keeps its location and id, so that neither is reused. Deletions
- * and resets are kept too, as is the last record of each segment, from which the end of the store
- * is determined. A segment is rewritten as a file of the next generation, which atomically replaces
- * the old one.
+ * <p>An expired event, or one of a deleted stream, keeps its location and id, so that neither is
+ * reused. Deletions and resets are kept too, as is the last record of each segment, from which the
+ * end of the store is determined. A segment is rewritten as a file of the next generation, which
+ * atomically replaces the old one.
  */
 final class Scavenger {
+
+  /** The shortest pause between two sweeps for expired events. */
+  static final long SWEEP_NS = TimeUnit.MINUTES.toNanos(1);
+
+  /** The pause is also this many times as long as the last sweep. */
+  private static final int PAUSE_FACTOR = 50;
+
+  /** A sweep rewrites a segment if this fraction (one nth) of it has expired. */
+  private static final int SHARE = 8;
+
+  /** How many floors are raised in one write. */
+  private static final int FLOORS_MAX = 256;
 
   private final EventSegments segments;
   private final EventReader reader;
   private final SegmentWriter writer;
+  private final Appender appender;
+  private final EventStoreThreads threads;
+  private final Clock clock;
+  private volatile long dueNs;
+  private volatile boolean isSweeping;
 
-  Scavenger(EventSegments segments, EventReader reader, SegmentWriter writer) {
+  Scavenger(
+      EventSegments segments,
+      EventReader reader,
+      SegmentWriter writer,
+      Appender appender,
+      EventStoreThreads threads,
+      Clock clock) {
     this.segments = segments;
     this.reader = reader;
     this.writer = writer;
+    this.appender = appender;
+    this.threads = threads;
+    this.clock = clock;
+    dueNs = clock.nanos() + SWEEP_NS;
   }
 
   /** What to do with a record. */
@@ -43,9 +77,10 @@ final class Scavenger {
    */
   private Verdict verdict(EventRecord record, long end) throws IOException {
     return switch (record.kind()) {
-      case EVENT -> reader.isDeleted(record) ? Verdict.ERASED : Verdict.KEPT;
+      case EVENT ->
+          reader.isDeleted(record) || reader.isBelowFloor(record) ? Verdict.ERASED : Verdict.KEPT;
       case SNAPSHOT, NO_SNAPSHOT -> verdictOnSnapshot(record, end);
-      case ERASED, DELETION, RESET -> Verdict.KEPT;
+      case ERASED, DELETION, RESET, RETENTION -> Verdict.KEPT;
     };
   }
 
@@ -60,7 +95,7 @@ final class Scavenger {
   }
 
   /** Scavenges all segments, and deletes the files that failures have left. */
-  void purge(Appender appender) throws IOException {
+  void purge() throws IOException {
     long end = appender.end();
     if (countObsolete(segments.list().getLast(), end) > 0) {
       appender.closeSegment();
@@ -85,7 +120,7 @@ final class Scavenger {
       int superfluous = countObsolete(old, end);
       if (superfluous > 0) {
         long before = segments.disk().size(old.file());
-        EventSegment made = rewrite(old, end);
+        EventSegment made = rewrite(old, end, record -> verdict(record, end));
         bytes += before - segments.disk().size(made.file());
         events += superfluous;
         count++;
@@ -95,7 +130,111 @@ final class Scavenger {
     return new ScavengeReport(events, bytes, count);
   }
 
+  /** Starts a sweep in the background if one is due. For the appending thread. */
+  void sweepIfDue() {
+    if (isSweeping || clock.nanos() - dueNs < 0) {
+      return;
+    }
+    isSweeping = true;
+    threads.maintain(
+        () -> {
+          long start = clock.nanos();
+          try {
+            sweep();
+          } finally {
+            dueNs = clock.nanos() + Math.max(SWEEP_NS, PAUSE_FACTOR * (clock.nanos() - start));
+            isSweeping = false;
+          }
+        });
+  }
+
+  /** Removes expired events, and nothing else, from the segments where it pays. */
+  private void sweep() throws IOException {
+    List<EventSegment> all = reader.retentions.isUsed() ? segments.list() : List.of();
+    for (int i = 0; i < all.size() - 1 && !appender.isClosing(); i++) {
+      try {
+        sweep(all.get(i), all.get(i + 1).first());
+      } catch (LogDamageException e) {
+        segments.health().readFailed(e); // the other segments can still be swept
+      }
+    }
+  }
+
+  private void sweep(EventSegment old, long end) throws IOException {
+    long least = segments.disk().size(old.file()) / SHARE;
+    EventReader.Expiry expiry = reader.expiry();
+    if (eventBytes(old, end, record -> record.version() < expiry.first(record)) >= least) {
+      raiseFloors(old, end);
+      if (eventBytes(old, end, reader::isBelowFloor) >= least) {
+        segments.replace(
+            old,
+            rewrite(
+                old,
+                end,
+                record ->
+                    record.kind() == EventRecord.Kind.EVENT && reader.isBelowFloor(record)
+                        ? Verdict.ERASED
+                        : Verdict.KEPT));
+      }
+    }
+  }
+
+  /** Says something about a record. */
+  private interface Judge<T> {
+    T of(EventRecord record) throws IOException;
+  }
+
+  private long eventBytes(EventSegment segment, long end, Judge<Boolean> counts)
+      throws IOException {
+    long bytes = 0;
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(segment.first());
+    while (cursor.next()) {
+      EventRecord record = cursor.record();
+      bytes += record.kind() == EventRecord.Kind.EVENT && counts.of(record) ? record.size() : 0;
+    }
+    return bytes;
+  }
+
+  /** Lets the log say that a segment's expired events are gone, if this store decides that. */
+  private void raiseFloors(EventSegment segment, long end) throws IOException {
+    EventReader.Expiry expiry = reader.expiry();
+    Map<Digest, AppendRequest> requests = new LinkedHashMap<>();
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(segment.first());
+    try {
+      while (expiry.isUsed && cursor.next()) {
+        EventRecord record = cursor.record();
+        byte[] name = record.streamBytes();
+        if (record.kind() == EventRecord.Kind.EVENT
+            && record.version() < expiry.first(record)
+            && !reader.isBelowFloor(record)
+            && appender.serves(name)) {
+          requests.computeIfAbsent(
+              reader.digest(name),
+              stream ->
+                  new AppendRequest(
+                      EventRecord.Kind.RETENTION,
+                      stream,
+                      name,
+                      new byte[Retentions.BYTES],
+                      AppendRequest.KEEP_RETENTION));
+        }
+        if (requests.size() == FLOORS_MAX) {
+          appender.applyRecords(List.copyOf(requests.values()));
+          requests.clear();
+        }
+      }
+      if (!requests.isEmpty()) {
+        appender.applyRecords(List.copyOf(requests.values()));
+      }
+    } catch (AppendException e) {
+      // A replica waits for the floors of its primary, and a primary tries again next time.
+    }
+  }
+
   private int countObsolete(EventSegment segment, long end) throws IOException {
+    raiseFloors(segment, end);
     int count = 0;
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(segment.first());
@@ -105,13 +244,14 @@ final class Scavenger {
     return count;
   }
 
-  private EventSegment rewrite(EventSegment old, long end) throws IOException {
+  private EventSegment rewrite(EventSegment old, long end, Judge<Verdict> judge)
+      throws IOException {
     SegmentRewrite rewrite = new SegmentRewrite(segments, old);
     try (rewrite) {
       RecordCursor cursor = new RecordCursor(segments, end);
       cursor.seek(old.first());
       while (cursor.next()) {
-        Verdict fate = verdict(cursor.record(), end);
+        Verdict fate = judge.of(cursor.record());
         if (fate != Verdict.DROPPED) {
           rewrite.add(cursor.record(), fate == Verdict.ERASED);
         }

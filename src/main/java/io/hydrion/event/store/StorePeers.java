@@ -1,5 +1,6 @@
 package io.hydrion.event.store;
 
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -19,4 +20,19 @@ public interface StorePeers {
 
   /** Calls {@link EventStore#answer} at all stores that own streams. */
   List<CompletableFuture<byte[]>> askAll(byte[] question);
+
+  /** The hash slot of a stream. */
+  int slot(byte[] stream);
+
+  /** The slots whose streams this store {@link #serves}; the caller owns the set. */
+  BitSet servedSlots();
+
+  /** A name that no other store has, not even a replica of this one. */
+  String name();
+
+  /** The names of all stores that own streams. */
+  List<String> owners();
+
+  /** Calls {@link EventStore#answer} at one of them. */
+  CompletableFuture<byte[]> ask(String store, byte[] question);
 }

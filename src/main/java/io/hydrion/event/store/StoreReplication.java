@@ -210,9 +210,9 @@ public final class StoreReplication {
     return store.appender.waitingBytes();
   }
 
-  /** Lets subscribers look for events that other stores have appended to their streams. */
+  /** Lets subscribers look for events that other stores have appended. */
   public void poll() {
-    store.subscriptions.wakeStreams();
+    store.subscriptions.wakeAll();
   }
 
   /** Like {@link EventStore#end}, but first waits for the appends that are being written. */
@@ -221,8 +221,8 @@ public final class StoreReplication {
   }
 
   /**
-   * As {@link #records}, but keeps only those of some streams: no outdated snapshots, and nothing
-   * from before a {@link #reset}.
+   * As {@link #records}, but keeps only those of some streams: no outdated snapshots or retentions,
+   * and nothing from before a {@link #reset}.
    */
   public Records export(long from, Predicate<byte[]> streams) throws IOException {
     Records all = records(from);
@@ -232,7 +232,9 @@ public final class StoreReplication {
       record.read(all.bytes, at, all.bytes.length);
       if (!store.reader.isReset(record)
           && streams.test(record.streamBytes())
-          && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))) {
+          && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))
+          && (record.kind() != EventRecord.Kind.RETENTION
+              || store.reader.isLastRetention(record))) {
         kept.write(all.bytes, at, record.size());
       }
     }

@@ -31,9 +31,9 @@ final class StreamDeletions implements EventFeed.Source {
     Held<Page> held = events.page(which, most);
     try {
       // Asked second: the page may have skipped events because of a deletion.
-      long first = store.versions(stream).first();
+      long first = store.versions(stream).deletedBefore();
       boolean isDue = first > told && first >= which.from();
-      return isDue ? new Held<>(upToDeletion(held.value(), first), held.release()) : held;
+      return isDue ? new Held<>(upToDeletion(which, held.value(), first), held.release()) : held;
     } catch (IOException | RuntimeException e) {
       held.close();
       throw e;
@@ -41,10 +41,10 @@ final class StreamDeletions implements EventFeed.Source {
   }
 
   /** The events before a deletion if there are any, else the deletion. */
-  private Page upToDeletion(Page page, long first) {
+  private Page upToDeletion(Selection which, Page page, long first) {
     List<Event> earlier = page.events().stream().filter(event -> event.version() < first).toList();
     if (!earlier.isEmpty()) {
-      return new Page(earlier, earlier.getLast().version() + 1, false);
+      return new Page(earlier, which.after(earlier.getLast()).from(), false);
     }
     told = first;
     Event deletion = new Event(-1, stream, first, "", "", 0, Bytes.EMPTY, "", true);

@@ -4,6 +4,7 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
@@ -12,18 +13,23 @@ import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.ReadLimitException;
+import io.hydrion.event.store.Checkpoint.Mark;
+import io.hydrion.event.store.CheckpointReader.Step;
 import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -31,6 +37,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +59,12 @@ final class StreamRouter {
   /** As APPEND. An older store would drop further events and metadata; it refuses this instead. */
   private static final byte APPEND_EXTENDED = 6;
 
+  /** The next page for a subscriber of the cluster. */
+  private static final byte FOLLOW = 7;
+
+  /** Marks a read that has a direction and a filter, which an older store would ignore. */
+  private static final byte SELECTIVE = 0x40;
+
   private static final byte DONE = 0;
   private static final byte REFUSED = 1;
   private static final byte ELSEWHERE = 2;
@@ -63,6 +77,7 @@ final class StreamRouter {
   private final StorePeers peers;
   private final Appender appender;
   private final EventReader reader;
+  private final CheckpointReader checkpoints;
   private final Semaphore questions = new Semaphore(QUESTIONS_MAX);
 
   /** The last in-flight request of each stream. The appender bounds their number. */
@@ -75,6 +90,7 @@ final class StreamRouter {
     this.peers = peers;
     this.appender = appender;
     this.reader = reader;
+    checkpoints = new CheckpointReader(peers, reader);
   }
 
   // ---- appending
@@ -129,7 +145,12 @@ final class StreamRouter {
       return reader.versions(stream);
     }
     ByteBuffer answer = ask(name, message(VERSIONS, name.length).put(name).array());
-    return new StreamVersions(answer.getLong(), answer.getLong());
+    long first = answer.getLong();
+    long next = answer.getLong();
+    return answer.hasRemaining() // an older store knows no retention
+        ? new StreamVersions(
+            first, next, answer.getLong(), new Retention(answer.getLong(), answer.getLong()))
+        : new StreamVersions(first, next, first, Retention.NONE);
   }
 
   boolean serves(byte[] stream) {
@@ -154,6 +175,25 @@ final class StreamRouter {
   Page page(byte[] stream, Selection which, int most, long bytesMax) throws IOException {
     return page(
         ask(stream, question(READ, bytesMax, which, most, stream.length).put(stream).array()));
+  }
+
+  List<String> owners() {
+    return peers.owners();
+  }
+
+  /** Asks one of the {@link #owners} for the events after the selection's checkpoint. */
+  Step follow(String owner, Selection which, int most, long bytesMax) throws IOException {
+    byte[] from = Bytes.utf8(Objects.requireNonNull(which.clusterFrom()));
+    byte[] question = question(FOLLOW, bytesMax, which, most, from.length).put(from).array();
+    questions.acquireUninterruptibly();
+    try {
+      ByteBuffer answer = Objects.requireNonNull(result(peers.ask(owner, question)));
+      Mark mark = Mark.read(answer);
+      BitSet slots = BitSet.valueOf(sized(answer));
+      return new Step(page(answer), slots, mark);
+    } finally {
+      questions.release();
+    }
   }
 
   /** A read of the events of all stores. It fails when streams have moved since the layout. */
@@ -198,24 +238,29 @@ final class StreamRouter {
 
   /** Merges the events of all stores by position. A page has all events of a position, or none. */
   private static Page merge(List<Page> pages, Selection which, int most) {
+    int sign = which.isBackward() ? -1 : 1; // times a position, it increases as the read goes on
+    ToLongFunction<Event> rank = event -> sign * event.position();
     List<Event> events = new ArrayList<>();
     long limit = Long.MAX_VALUE;
-    long end = which.from();
+    long end = sign * which.from();
     for (Page page : pages) {
       events.addAll(page.events());
-      end = Math.max(end, page.next());
+      end = Math.max(end, sign * page.next());
       if (!page.isLast()) {
-        limit = Math.min(limit, page.next());
+        limit = Math.min(limit, sign * page.next());
       }
     }
-    events.sort(Comparator.comparingLong(Event::position));
+    events.sort(Comparator.comparingLong(rank));
     if (events.size() > most) {
       limit =
-          Math.min(limit, Math.max(events.get(most).position(), events.getFirst().position() + 1));
+          Math.min(
+              limit,
+              Math.max(
+                  rank.applyAsLong(events.get(most)), rank.applyAsLong(events.getFirst()) + 1));
     }
     long next = Math.min(limit, end);
-    events.removeIf(event -> event.position() >= next);
-    return new Page(events, next, limit == Long.MAX_VALUE);
+    events.removeIf(event -> rank.applyAsLong(event) >= next);
+    return new Page(events, sign * next, limit == Long.MAX_VALUE);
   }
 
   // ---- asking
@@ -263,13 +308,23 @@ final class StreamRouter {
   byte[] answer(byte[] question, ReadMemory memory) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(question);
     try {
-      byte operation = in.get();
+      byte code = in.get();
+      boolean isSelective = (code & SELECTIVE) != 0;
+      int operation = code & ~SELECTIVE;
       return switch (operation) {
         case APPEND, APPEND_EXTENDED -> answerAppend(question);
-        case READ, READ_ALL -> limited(in.getLong(), answerRead(in, operation == READ_ALL, memory));
+        case READ, READ_ALL ->
+            limited(in.getLong(), answerRead(in, operation == READ_ALL, isSelective, memory));
+        case FOLLOW -> limited(in.getLong(), answerFollow(in, isSelective, memory));
         case VERSIONS -> {
           StreamVersions versions = reader.versions(served(in));
-          yield message(DONE, 16).putLong(versions.first()).putLong(versions.next()).array();
+          yield message(DONE, 40)
+              .putLong(versions.first())
+              .putLong(versions.next())
+              .putLong(versions.deletedBefore())
+              .putLong(versions.retention().maxCount())
+              .putLong(versions.retention().maxAgeMillis())
+              .array();
         }
         case SNAPSHOT -> limited(in.getLong(), answerSnapshot(served(in), memory));
         default -> throw new IOException("unknown operation " + operation);
@@ -333,11 +388,20 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerRead(ByteBuffer in, boolean isOfAll, ReadMemory memory) throws IOException {
+  private byte[] answerRead(ByteBuffer in, boolean isOfAll, boolean isSelective, ReadMemory memory)
+      throws IOException {
     long from = in.getLong();
     int most = in.getInt();
-    boolean includesDeleted = in.get() != 0;
-    Selection which = new Selection(isOfAll ? null : served(in), from, includesDeleted);
+    Selection rules = rules(in, isSelective);
+    Selection which =
+        new Selection(
+            isOfAll ? null : served(in),
+            from,
+            rules.includesDeleted(),
+            rules.isBackward(),
+            rules.types(),
+            rules.prefix(),
+            null);
     Predicate<EventRecord> isOwn = record -> peers.owns(record.streamBytes());
     try (Held<Page> held =
         memory.read(
@@ -345,13 +409,42 @@ final class StreamRouter {
       if (isOfAll && in.getLong() != peers.layout()) {
         throw new ElsewhereException();
       }
-      Page page = held.value();
-      List<byte[]> records = page.events().stream().map(StreamRouter::record).toList();
-      ByteBuffer out = message(DONE, 9 + records.stream().mapToInt(each -> each.length).sum());
-      out.putLong(page.next()).put(flag(page.isLast()));
-      records.forEach(out::put);
-      return out.array();
+      return answer(Bytes.EMPTY, held.value());
     }
+  }
+
+  private byte[] answerFollow(ByteBuffer in, boolean isSelective, ReadMemory memory)
+      throws IOException {
+    long unused = in.getLong(); // the checkpoint says where to begin
+    int most = in.getInt();
+    Selection rules = rules(in, isSelective);
+    String from = text(in);
+    try (Held<Step> held =
+        memory.read(
+            false,
+            ReadMemory.Reader.INTERNAL,
+            limit ->
+                from.equals("$")
+                    ? checkpoints.skip()
+                    : checkpoints.read(
+                        rules.inCluster(from), Checkpoint.parse(from), most, limit))) {
+      Step step = held.value();
+      byte[] slots = step.slots().toByteArray();
+      ByteBuffer head = ByteBuffer.allocate(Mark.BYTES + Integer.BYTES + slots.length);
+      step.mark().put(head);
+      return answer(head.putInt(slots.length).put(slots).array(), step.page());
+    } catch (LogDamageException e) {
+      throw new AppendException(Reason.FAILED, e); // it is no use to ask again
+    }
+  }
+
+  private static byte[] answer(byte[] head, Page page) {
+    List<byte[]> records = page.events().stream().map(StreamRouter::record).toList();
+    ByteBuffer out =
+        message(DONE, head.length + 9 + records.stream().mapToInt(each -> each.length).sum());
+    out.put(head).putLong(page.next()).put(flag(page.isLast()));
+    records.forEach(out::put);
+    return out.array();
   }
 
   /** Reads the name of a stream, which this store must serve. */
@@ -380,11 +473,48 @@ final class StreamRouter {
 
   private static ByteBuffer question(
       byte operation, long bytesMax, Selection which, int most, int more) {
-    return message(operation, 21 + more)
-        .putLong(bytesMax)
-        .putLong(which.from())
-        .putInt(most)
-        .put(flag(which.includesDeleted()));
+    boolean isSelective = which.isBackward() || which.isFiltered();
+    List<byte[]> texts =
+        Stream.concat(Stream.of(which.prefix()), which.types().stream()).map(Bytes::utf8).toList();
+    int extra = isSelective ? 2 + texts.stream().mapToInt(text -> 4 + text.length).sum() : 0;
+    ByteBuffer out =
+        message((byte) (isSelective ? operation | SELECTIVE : operation), 21 + extra + more)
+            .putLong(bytesMax)
+            .putLong(which.from())
+            .putInt(most)
+            .put(flag(which.includesDeleted()));
+    if (isSelective) {
+      out.put(flag(which.isBackward())).put((byte) which.types().size());
+      texts.forEach(text -> out.putInt(text.length).put(text));
+    }
+    return out;
+  }
+
+  /** Reads what a question says about a selection, apart from its stream and its start. */
+  private static Selection rules(ByteBuffer in, boolean isSelective) {
+    Selection rules = new Selection(null, 0, in.get() != 0);
+    if (!isSelective) {
+      return rules;
+    }
+    rules = in.get() != 0 ? rules.backward() : rules;
+    int count = in.get();
+    rules = rules.withPrefix(new String(sized(in), StandardCharsets.UTF_8));
+    List<String> types = new ArrayList<>();
+    while (types.size() < count) {
+      types.add(new String(sized(in), StandardCharsets.UTF_8));
+    }
+    return rules.ofTypes(types);
+  }
+
+  /** Reads a length, and as many bytes. */
+  private static byte[] sized(ByteBuffer in) {
+    int length = in.getInt();
+    if (length < 0 || length > in.remaining()) {
+      throw new BufferUnderflowException();
+    }
+    byte[] bytes = new byte[length];
+    in.get(bytes);
+    return bytes;
   }
 
   private static byte flag(boolean value) {
@@ -410,7 +540,8 @@ final class StreamRouter {
             Bytes.utf8(event.metadata()),
             event.data());
     byte[] bytes = new byte[content.size()];
-    Kind kind = event.isDeletion() ? Kind.DELETION : Kind.EVENT;
+    Kind kind =
+        event.isTruncation() ? Kind.RETENTION : event.isDeletion() ? Kind.DELETION : Kind.EVENT;
     AppendResult where = new AppendResult(event.position(), event.version(), false);
     EventRecord.put(bytes, 0, kind, where, event.timeMillis(), content, false);
     return bytes;
@@ -424,7 +555,10 @@ final class StreamRouter {
     EventRecord record = new EventRecord();
     for (int at = in.position(); at < records.length; at += record.size()) {
       record.read(records, at, records.length);
-      events.add(record.event());
+      events.add(
+          record.kind() == Kind.RETENTION
+              ? Event.truncation(record.position(), record.streamName(), record.version())
+              : record.event());
     }
     return new Page(events, next, isLast);
   }

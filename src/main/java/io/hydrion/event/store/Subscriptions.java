@@ -53,8 +53,8 @@ final class Subscriptions {
     }
   }
 
-  /** Wakes the subscribers of single streams. */
-  void wakeStreams() {
+  void wakeAll() {
+    ofAll.forEach(EventFeed::wake);
     ofStreams.values().forEach(feeds -> feeds.forEach(EventFeed::wake));
   }
 

@@ -11,6 +11,7 @@ import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.client.EventClient;
@@ -57,6 +58,17 @@ class EventClientTest {
     return ((AppendException) failure(future)).reason();
   }
 
+  private static String text(Event event) {
+    String place = event.position() + " " + event.stream() + "/" + event.version();
+    return event.isCheckpoint()
+        ? "checkpoint " + event.checkpoint()
+        : place + (event.isTruncation() ? " truncated" : "");
+  }
+
+  private static List<String> read(EventClient client, Selection which) {
+    return client.read(which, 10).join().stream().map(EventClientTest::text).toList();
+  }
+
   /** Events as they come, and the end as text. */
   private static final class Listener implements Flow.Subscriber<Event> {
     private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
@@ -75,7 +87,7 @@ class EventClientTest {
 
     @Override
     public void onNext(Event event) {
-      heard.add(event.position() + " " + event.stream() + "/" + event.version());
+      heard.add(text(event));
     }
 
     @Override
@@ -368,6 +380,51 @@ class EventClientTest {
       client.append("a", new NewEvent("", "", new byte[Event.DATA_MAX]), 0).join();
       Event read = client.read(Selection.all(0), 1).join().getFirst();
       assertThat(read.data().length).isEqualTo(Event.DATA_MAX);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void reads_goBackward_andAreFilteredLikeSubscriptions(String scheme) throws InterruptedException {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      NewEvent rare = new NewEvent("", "r&ä", Bytes.EMPTY);
+      List<String> types = List.of("none", rare.type());
+      client.append("a b", List.of(rare, event("1")), 0).join();
+      client.append("b", rare, 0).join();
+      assertThat(read(client, Selection.all(Selection.END).backward()))
+          .containsExactly("2 b/0", "1 a b/1", "0 a b/0");
+      assertThat(read(client, Selection.stream("a b", 1).backward().ofTypes(types)))
+          .containsExactly("0 a b/0");
+      Selection ofAll = Selection.all(0).ofTypes(types).withPrefix("a ");
+      assertThat(read(client, ofAll)).containsExactly("0 a b/0", "checkpoint 3");
+
+      Listener all = new Listener(Long.MAX_VALUE);
+      Listener one = new Listener(Long.MAX_VALUE);
+      client.subscribe(ofAll).subscribe(all);
+      client.subscribe(Selection.stream("a b", 0).ofTypes(types)).subscribe(one);
+      assertThat(List.of(all.next(), all.next())).containsExactly("0 a b/0", "checkpoint 3");
+      assertThat(List.of(one.next(), one.next())).containsExactly("0 a b/0", "checkpoint 2");
+      Listener ofCluster = new Listener(1);
+      client.subscribe(Selection.cluster("0")).subscribe(ofCluster);
+      assertThat(ofCluster.next()).isEqualTo("failed");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void retention_isSet_andReadersBehindItAreTold(String scheme) throws InterruptedException {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      Retention retention = new Retention(1, 86_400_000);
+      client.setRetention("a", retention).join();
+      assertThat(client.retention("a").join()).isEqualTo(retention);
+      client.append("a", List.of(event("1"), event("2")), 0).join();
+      assertThat(read(client, Selection.stream("a", 0)))
+          .containsExactly("-1 a/1 truncated", "2 a/1");
+      Listener all = new Listener(Long.MAX_VALUE);
+      client.subscribe(Selection.all(0)).subscribe(all);
+      assertThat(List.of(all.next(), all.next())).containsExactly("1 a/1 truncated", "2 a/1");
     }
   }
 }

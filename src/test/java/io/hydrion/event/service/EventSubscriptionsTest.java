@@ -180,4 +180,24 @@ class EventSubscriptionsTest {
     append("a", "x");
     assertThat(reader.call("GET", "k")).isEqualTo("$-1\r\n");
   }
+
+  @Test
+  void filtersAndRetention_showInMessagesAndReplies() throws IOException {
+    assertThat(reader.call("EVENT.RETAIN", "a", "MAXCOUNT", "-1")).startsWith("-ERR");
+    writer.call("EVENT.RETAIN", "a", "MAXCOUNT", "2");
+    writer.call("EVENT.APPEND", "a", "gone", "EVENT", "wanted", "TYPE", "t", "EVENT", "other");
+    assertThat(reader.call("EVENT.INFO", "a")).contains("max-count\r\n:2", "first-version\r\n:1");
+    assertThat(reader.call("EVENT.READ", "a", "REV"))
+        .containsSubsequence("other", "wanted")
+        .doesNotContain("gone");
+    assertThat(reader.call("EVENT.READALL", "PREFIX", "b"))
+        .isEqualTo("*1\r\n*2\r\n$10\r\ncheckpoint\r\n$1\r\n4\r\n");
+    assertThat(reader.call("EVENT.READ", "a", "PREFIX", "b")).startsWith("-ERR");
+    assertThat(reader.call("EVENT.SUBSCRIBEALL", "CLUSTER")).contains("no cluster");
+    reader.send("EVENT.SUBSCRIBE", "a", "TYPE", "t", "TYPE", "u");
+    next();
+    assertThat(next()).asString().contains("version, 1", "truncated, 1");
+    assertThat(nextData()).isEqualTo("wanted");
+    assertThat(next()).isEqualTo(List.of("checkpoint", "a", "3"));
+  }
 }

@@ -97,6 +97,21 @@ final class TestStore {
     }
   }
 
+  /** Gives another store the records that it lacks, as to a replica. */
+  void replicateTo(TestStore replica) throws IOException {
+    byte[] records = new StoreReplication(store).records(replica.store.end()).bytes();
+    new StoreReplication(replica.store).applyRecords(records, 0, records.length, true);
+  }
+
+  /** Gives another store a stream, as when its slot moves. */
+  void moveTo(TestStore owner, String stream) throws IOException {
+    new StoreReplication(owner.store)
+        .adopt(
+            new StoreReplication(store)
+                .export(0, name -> Bytes.string(name).equals(stream))
+                .bytes());
+  }
+
   /** Why something is refused; null where it is not. */
   Reason refusal(CompletableFuture<AppendResult> future) {
     try {
@@ -114,21 +129,23 @@ final class TestStore {
     List<Event> page = store.read(next, 3);
     while (!page.isEmpty()) {
       page.forEach(event -> all.add(text(event)));
-      Event last = page.getLast();
-      next = next.from(1 + (from.stream() == null ? last.position() : last.version()));
+      next = next.after(page.getLast());
       page = store.read(next, 3);
     }
     return all;
   }
 
   static String text(Event event) {
+    if (event.isCheckpoint()) {
+      return "checkpoint " + event.checkpoint();
+    }
     return event.position()
         + " "
         + event.stream()
         + "/"
         + event.version()
         + " "
-        + (event.isDeletion() ? "deleted" : event.id());
+        + (event.isDeletion() ? "deleted" : event.isTruncation() ? "truncated" : event.id());
   }
 
   /** Notes what it is told. */
