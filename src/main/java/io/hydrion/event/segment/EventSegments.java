@@ -116,8 +116,8 @@ public final class EventSegments {
   }
 
   /**
-   * Reads a number from the record at a position; 0 if there is none. Large records are read one at
-   * a time, so the caller need not reserve memory.
+   * Reads a number from the record at a position; 0 if there is none, or it is damaged. Large
+   * records are read one at a time, so the caller need not reserve memory.
    */
   public long peek(long position, ToLongFunction<EventRecord> number) throws IOException {
     try {
@@ -137,7 +137,11 @@ public final class EventSegments {
     return OpenFiles.read(
         () -> {
           RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax);
-          return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
+          try {
+            return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
+          } catch (LogDamageException e) {
+            return 0L; // it is reported, and stops only those who need the record itself
+          }
         });
   }
 

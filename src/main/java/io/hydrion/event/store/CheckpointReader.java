@@ -4,7 +4,6 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.store.Checkpoint.Mark;
 import io.hydrion.event.store.EventReader.Page;
-import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -114,12 +113,7 @@ final class CheckpointReader {
   /** That of the record at a position; 0 if there is none. */
   private long fingerprint(long position) throws IOException {
     long found = fingerprints.getOrDefault(position, 0L);
-    try {
-      found = found != 0 ? found : reader.peek(position, this::fingerprint);
-    } catch (LogDamageException e) {
-      return 0; // it is reported, and stops only those who need the record itself
-    }
-    if (found != 0) {
+    if (found == 0 && (found = reader.peek(position, this::fingerprint)) != 0) {
       if (fingerprints.size() >= REMEMBERED_MAX) {
         fingerprints.clear();
       }

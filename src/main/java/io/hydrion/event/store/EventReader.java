@@ -193,7 +193,7 @@ final class EventReader {
 
   /** Says what has expired, for one scan of the log. Not thread-safe. */
   final class Expiry {
-    final boolean isUsed;
+    boolean isUsed;
     private final Map<Digest, Long> firsts = new HashMap<>();
 
     private Expiry(boolean isUsed) {
@@ -202,17 +202,19 @@ final class EventReader {
 
     /** The first version of a record's stream that has not expired. */
     long first(EventRecord record) throws IOException {
-      if (!isUsed) {
+      boolean isErased = record.kind() == EventRecord.Kind.ERASED; // perhaps since the scan began
+      if (!isUsed && !isErased) {
         return 0;
       }
       Digest name = record.stream(index.seed());
       Long first = firsts.get(name);
-      if (first == null) {
+      if (first == null || (isErased && record.version() >= first && isBelowFloor(record))) {
         if (firsts.size() == REMEMBERED_MAX) {
           firsts.clear();
         }
         first = firstRetained(index.current(name));
         firsts.put(name, first);
+        isUsed |= first > 0;
       }
       return first;
     }

@@ -98,7 +98,10 @@ final class Retentions {
     return low;
   }
 
-  /** The time of an event. One that a repair has given up has none, and counts as its successor. */
+  /**
+   * The time of an event. One that is damaged or was given up has none, and counts as its
+   * successor.
+   */
   private long time(Digest key, long version, long end) throws IOException {
     long time = 0;
     for (long next = version; time == 0; next++) {

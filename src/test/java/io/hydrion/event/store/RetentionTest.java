@@ -7,10 +7,12 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.segment.EventRecord;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 /** Streams that keep only some of their events. */
@@ -150,5 +152,42 @@ class RetentionTest {
     assertThat(read(test))
         .isEqualTo(read(other))
         .containsExactly("s/49 truncated", "s/49 e49", "s/50 e50", "s/51 e51");
+  }
+
+  @Test
+  void age_isFoundDespiteADamagedEvent() throws IOException {
+    retain(0, 1000);
+    append(0, 50);
+    test.store.close();
+    for (Path file : test.disk.files()) {
+      byte[] bytes = test.disk.bytes(file);
+      int at = Bytes.string(bytes).indexOf("data of e0");
+      if (at >= 0) {
+        bytes[at]++;
+        test.disk.put(file, bytes);
+      }
+    }
+    test.open(SyncPolicy.everyWrite());
+    assertThat(test.read(Selection.all(50))).containsExactly("50 s/49 e49");
+  }
+
+  @Test
+  void readerOfAll_isToldOfEventsThatAreErasedWhileItReads() throws IOException {
+    retain(0, 1000);
+    append(0, 1);
+    for (int i = 0; i < 30; i++) {
+      test.append("other", "o" + i); // so that the first file stays
+    }
+    append(1, 50);
+    Predicate<EventRecord> erasing =
+        record -> {
+          if (record.position() == 2) {
+            sweep(test);
+          }
+          return true;
+        };
+    assertThat(test.store.reader.page(Selection.all(0), 100, Long.MAX_VALUE, erasing).events())
+        .map(TestStore::text)
+        .contains("80 s/50 truncated");
   }
 }
