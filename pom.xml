@@ -40,6 +40,8 @@
     <caffeine.version>3.2.2</caffeine.version>
     <cuda.version>13.1-9.19-1.5.13</cuda.version>
     <rocksdb.version>11.8.1</rocksdb.version>
+    <hardwood.version>1.0.1.Final</hardwood.version>
+    <snappy.version>1.1.10.12</snappy.version>
     <lz4.version>1.13.0</lz4.version>
     <zstd.version>1.5.7-28</zstd.version>
     <brotli4j.version>1.24.0</brotli4j.version>

@@ -1,5 +1,8 @@
 package io.hydrion.benchmarks;
 
+import io.hydrion.table.format.ByteSource;
+import io.hydrion.table.format.TableFile;
+import io.hydrion.table.format.LoadOptions;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.table.Rows;
@@ -11,7 +14,6 @@ import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.encoding.Longs;
 import io.hydrion.table.encoding.Packer;
-import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.ArrowWriter;
 import io.hydrion.table.format.Codec;
 import io.hydrion.table.format.TableLog;
@@ -109,8 +111,8 @@ public final class TableServerBenchmark {
         rounds,
         () -> {
           TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
-          ArrowReader.read(
-              stream, ArrowReader.readSchema(stream), MemoryTracker.unlimited(), insertion::add);
+          TableFile file = TableFile.open(ByteSource.of(stream), LoadOptions.NONE, MemoryTracker.unlimited(), () -> {});
+file.read(file.schema(), insertion::add);
           insertion.finish();
         });
   }

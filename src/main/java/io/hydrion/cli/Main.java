@@ -50,6 +50,7 @@ public final class Main {
     Tool[] tools = {
       serve,
       new ShellTool(out, System.err, System.in),
+      new TableTool(out, System.err, System.in),
       new CheckConfig(out, System.getenv()),
       new CheckRdb(out),
       new CheckLog(out, System.in),

@@ -34,27 +34,10 @@ import picocli.CommandLine.Parameters;
     description = {
       "Runs commands on a server: the one given, those on standard input, or those typed at a"
           + " prompt.",
-      "It follows the redirects of a cluster. The exit status is 1 after an error."
+      "It follows the redirects of a cluster. -h HOST is --host HOST. The exit status is 1 after an error."
     })
 public final class ShellTool extends Tool {
-  @Option(names = "--host", description = "also -h HOST; default: ${DEFAULT-VALUE}")
-  private String host = "127.0.0.1";
-
-  @Option(
-      names = {"-p", "--port"},
-      description = "default: ${DEFAULT-VALUE}")
-  private int port = 6379;
-
-  @Option(names = "--user", description = "an ACL user")
-  private @Nullable String user;
-
-  @Option(
-      names = {"-a", "--password"},
-      description = "default: $HYDRION_REQUIREPASS")
-  private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
-
-  @Option(names = "-n", description = "a database's number or a store's name")
-  private String database = "0";
+  @Mixin private SessionOptions server = new SessionOptions();
 
   @Option(names = "-x", description = "read the last argument from standard input")
   private boolean readsArgument;
@@ -67,8 +50,6 @@ public final class ShellTool extends Tool {
 
   @Option(names = "--history", paramLabel = "FILE", description = "default: ~/.hydrion_history")
   private Path history = Path.of(System.getProperty("user.home"), ".hydrion_history");
-
-  @Mixin private TlsOptions tls = new TlsOptions();
 
   @Parameters(paramLabel = "WORD", description = "a command and its arguments")
   private List<String> command = new ArrayList<>();
@@ -101,16 +82,10 @@ public final class ShellTool extends Tool {
 
   @Override
   @Nullable String validate() {
-    if (port < 1 || port > 0xffff) {
-      return "no port " + port;
-    }
-    if (user != null && password == null) {
-      return "--user needs --password";
-    }
     if (command.stream().anyMatch(word -> word.contains("\ufffd"))) { // the JVM has replaced bytes
       return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
-    return readsArgument && command.isEmpty() ? "-x needs a command" : tls.validate();
+    return readsArgument && command.isEmpty() ? "-x needs a command" : server.validate();
   }
 
   @Override
@@ -119,16 +94,13 @@ public final class ShellTool extends Tool {
     boolean isInteractive = System.console() != null;
     boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal"); // by the launcher
     ReplyPrinter printer = new ReplyPrinter(out, err, isRaw == null ? !isWatched : isRaw);
-    List<String> credentials =
-        Stream.of(user, password).filter(Objects::nonNull).map(ShellTool::bytes).toList();
-    try (ShellSession session =
-        new ShellSession(host, port, tls.context(), credentials, bytes(database))) {
+    try (ShellSession session = server.open()) {
       Shell shell = new Shell(session, printer);
       if (command.isEmpty() && isInteractive) {
         Prompt.run(shell, history);
         return 0;
       }
-      List<String> words = new ArrayList<>(command.stream().map(ShellTool::bytes).toList());
+      List<String> words = new ArrayList<>(command.stream().map(ShellSession::bytes).toList());
       if (readsArgument) {
         words.add(Bytes.string(in.readAllBytes()));
       }
@@ -141,7 +113,4 @@ public final class ShellTool extends Tool {
     }
   }
 
-  private static String bytes(String text) {
-    return Bytes.string(Bytes.utf8(text));
-  }
 }

@@ -10,6 +10,7 @@ public enum OptionalDependency {
   ROCKSDB,
   LZ4,
   ZSTD,
+  SNAPPY,
   BROTLI;
 
   /** One line that says what to add, for Gradle and for Maven. */

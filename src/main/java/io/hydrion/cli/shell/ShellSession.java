@@ -99,6 +99,11 @@ public final class ShellSession implements AutoCloseable {
     }
   }
 
+  /** A text as a word: a character for each byte of its UTF-8. */
+  public static String bytes(String text) {
+    return Bytes.string(Bytes.utf8(text));
+  }
+
   /** A word in upper case; "" beyond the last. */
   static String word(List<String> words, int index) {
     return index < words.size() ? words.get(index).toUpperCase(Locale.ROOT) : "";
@@ -155,6 +160,10 @@ public final class ShellSession implements AutoCloseable {
 
   String address() {
     return Printable.host(host) + ":" + port;
+  }
+
+  boolean isConnected() {
+    return connection != null;
   }
 
   boolean isInMulti() {

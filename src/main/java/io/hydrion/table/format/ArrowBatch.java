@@ -1,5 +1,11 @@
 package io.hydrion.table.format;
 
+import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
+import io.hydrion.util.Bytes;
+import io.hydrion.table.data.MemoryTracker;
+import org.apache.arrow.flatbuf.CompressionType;
+import io.hydrion.table.format.RowAssembler.Values;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
@@ -12,22 +18,32 @@ final class ArrowBatch {
   /** A column that has only NULLs. */
   static final Values NULLS = byRow(ByteBuffer.allocate(0), (row, to) -> to.appendNull());
 
+  private static final long NOT_COMPRESSED = -1;
   private static final int VIEW_BYTES = 16;
   private static final int SHORT_VIEW = 12;
 
   private final RecordBatch batch;
-  private final ByteBuffer body;
+  private final Body body;
+  private final @Nullable Compression compression;
   private final int size;
   private int node;
   private int buffer;
   private int views;
 
-  ArrowBatch(RecordBatch batch, ByteBuffer body) {
+  /** Where the buffers of a batch lie, and what limits their decompression. */
+  record Body(ByteSource source, long offset, long length, MemoryTracker memory, Runnable check) {}
+
+  ArrowBatch(RecordBatch batch, Body body) {
     this.batch = batch;
     this.body = body;
-    if (batch.compression() != null) {
-      throw TableException.invalid("the Arrow stream is compressed: write it without");
-    }
+    compression =
+        batch.compression() == null
+            ? null
+            : switch (batch.compression().codec()) {
+              case CompressionType.LZ4_FRAME -> Compression.LZ4_FRAME;
+              case CompressionType.ZSTD -> Compression.ZSTD;
+              default -> throw TableException.format("the Arrow stream has an unknown codec");
+            };
     if (batch.length() < 0 || batch.length() > Integer.MAX_VALUE - 8) {
       throw TableException.format("an Arrow batch of %d rows", batch.length());
     }
@@ -41,10 +57,22 @@ final class ArrowBatch {
   /** The next buffer, which must have the given number of bytes per row. */
   private ByteBuffer next(long bytes) {
     var of = batch.buffers(buffer++);
-    if (of.length() < bytes || of.offset() < 0 || of.offset() + of.length() > body.capacity()) {
-      throw TableException.format("an Arrow column is too short");
+    TableException.checkFormat(
+        of.offset() >= 0 && of.length() <= body.length - of.offset(), "an Arrow column is too short");
+    ByteBuffer data = body.source.read(body.offset + of.offset(), of.length());
+    if (compression != null && data.hasRemaining()) {
+      TableException.checkFormat(data.remaining() >= Long.BYTES, "an Arrow column is too short");
+      long length = data.getLong();
+      data =
+          length == NOT_COMPRESSED
+              ? data.slice()
+              : ByteBuffer.wrap(
+                  length == 0
+                      ? Bytes.EMPTY
+                      : compression.decompress(data, length, body.memory, body.check));
     }
-    return body.slice((int) of.offset(), (int) of.length()).order(body.order());
+    TableException.checkFormat(data.capacity() >= bytes, "an Arrow column is too short");
+    return data.order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /** The validity bitmap; empty if no value is NULL. */
@@ -60,15 +88,10 @@ final class ArrowBatch {
     return bits.capacity() == 0 || (bits.get(row / 8) >> row % 8 & 1) != 0;
   }
 
-  /** Reads ranges of one column's rows. */
-  interface Values {
-    void read(int start, int n, ColumnBuilder to);
-  }
-
   /** Opens the next column. */
   Values values(ArrowColumn column) {
     // The length of the stream does not limit the number of rows that take no bytes.
-    if (column.takesNoBytes() && size > Math.max(body.capacity(), 1 << 20)) {
+    if (column.takesNoBytes() && size > Math.max(body.length, 1 << 20)) {
       throw TableException.format("an Arrow batch of %d rows without values", size);
     }
     if (column.layout() == ArrowColumn.Layout.NOTHING) {

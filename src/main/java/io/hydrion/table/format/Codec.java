@@ -119,6 +119,7 @@ public enum Codec {
     private final Runnable check;
     private byte[] bytes = Bytes.EMPTY;
     private int length;
+    private boolean hasOverflowed;
 
     Output(long max, MemoryTracker memory, Runnable check) {
       this.max = Math.min(max, LENGTH_MAX);
@@ -135,6 +136,7 @@ public enum Codec {
     public void write(byte[] from, int start, int n) {
       check.run();
       if (length + (long) n > max) {
+        hasOverflowed = true;
         throw new TableException(
             TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
       }
@@ -155,8 +157,13 @@ public enum Codec {
       return array;
     }
 
+    /** Whether more than the limit was offered. */
+    boolean hasOverflowed() {
+      return hasOverflowed;
+    }
+
     byte[] toBytes() {
-      return resized(length);
+      return length == bytes.length ? bytes : resized(length);
     }
 
     void copy(InputStream stream) throws IOException {

@@ -1,5 +1,8 @@
 package io.hydrion.table.service;
 
+import io.hydrion.table.format.ByteSource;
+import io.hydrion.table.format.TableFile;
+import io.hydrion.table.format.LoadOptions;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -22,8 +25,6 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.ExpressionParser;
 import io.hydrion.table.expression.Expressions;
-import io.hydrion.table.format.ArrowReader;
-import io.hydrion.table.format.CsvReader;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.table.format.TableLog.Definition;
 import io.hydrion.table.format.TableLog.Part;
@@ -224,47 +225,36 @@ final class TableChanges {
   private record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {}
 
   void load(Request request, RespWriter out) {
-    boolean isArrow = request.is(3, "arrow");
-    boolean replaces = request.argc() == 6 && request.is(5, "replace");
-    if (!request.is(2, "format")
-        || !(isArrow || request.is(3, "csv"))
-        || request.argc() > 6
-        || (request.argc() == 6 && !replaces && !request.is(5, "append"))) {
-      throw new CommandError(Errors.SYNTAX);
-    }
+    LoadArguments arguments = LoadArguments.parse(request);
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);
-    if (!exists && !isArrow) {
-      throw new CommandError(Errors.NO_SUCH_KEY);
-    }
     TableValue table = exists ? TableAccess.table(request, entry) : null;
     if (exists && table == null) {
       return;
     }
     MemoryCheck.forArguments(request);
     Definition definition = table == null ? null : Definition.of(table.version());
-    byte[] data = request.copy(4);
+    byte[] data = request.copy(arguments.data());
     Query query = tables.query(MILLIS_MAX);
     TableAccess.await(
         tables,
         request,
         query,
-        () -> read(data, isArrow, definition, replaces, query),
+        () -> read(data, arguments, definition, query),
         (again, to, loaded) -> finishLoad(again, to, loaded, definition));
   }
 
   private static Loaded read(
-      byte[] data, boolean isArrow, @Nullable Definition old, boolean replaces, Query query) {
-    Definition definition = old == null ? new Definition(ArrowReader.readSchema(data)) : old;
+      byte[] data, LoadArguments arguments, @Nullable Definition old, Query query) {
+    LoadOptions options = arguments.options();
+    TableFile file = TableFile.open(ByteSource.of(data), options, query.memory(), query::check);
+    Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
     Schema columns = definition.schema();
+    options.checkTypes(columns);
     TableLog.Insertion insertion = new TableLog.Insertion(query);
-    if (isArrow) {
-      ArrowReader.read(data, columns, query.memory(), insertion::add);
-    } else {
-      CsvReader.read(data, columns, query.memory(), insertion::add);
-    }
+    file.read(columns, insertion::add);
     byte[] part = insertion.finish();
-    return old == null || replaces
+    return old == null || arguments.replaces()
         ? new Loaded(insertion.rows(), null, Built.of(definition, List.of(part), query::check))
         : new Loaded(insertion.rows(), TableLog.decode(part, columns, 0), null);
   }

@@ -55,8 +55,12 @@ public final class TableCommands {
           + " [<SORTBY count expression [ASC | DESC]>] [LIMIT offset count] [DISTINCT]";
 
   private static final String OPTIONS =
-      " [FORMAT <ROWS | COLUMNS | ARROW>] [TIMEOUT milliseconds]"
+      " [FORMAT <ROWS | COLUMNS | ARROW | CSV>] [TIMEOUT milliseconds]"
           + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
+
+  private static final String LOAD_OPTIONS =
+      " [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL text]"
+          + " [DATEFORMAT dateformat] [<TYPE column type>]";
 
   /** How many rows TABLE.CURSOR READ replies when it isn't told. */
   private static final long CURSOR_ROWS = 1000;
@@ -158,11 +162,11 @@ public final class TableCommands {
             .run(tables.running::kill),
         row(
                 "TABLE.LOAD",
-                -5,
+                -3,
                 "table",
                 SINCE,
                 WRITE | DENYOOM | ALONE,
-                "key FORMAT <ARROW | CSV> data [APPEND | REPLACE]")
+                "key [FORMAT <ARROW | CSV | PARQUET>] data [APPEND | REPLACE]" + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes")
             .summary("Adds the rows of a file to a table, or puts them in place of its own.")

@@ -1,5 +1,6 @@
 package io.hydrion.table.service;
 
+import io.hydrion.table.format.CsvWriter;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.table.cpu.Query;
@@ -26,7 +27,9 @@ final class TableReplies {
     /** Names, types, and the values of each column. */
     COLUMNS,
     /** A stream of Apache Arrow as one string. */
-    ARROW
+    ARROW,
+    /** A header and the rows as one string. */
+    CSV
   }
 
   /** Names a result's columns and writes its values. */
@@ -53,9 +56,13 @@ final class TableReplies {
             }
           }
         }
-        case ARROW -> {
+        case ARROW, CSV -> {
           RespWriter stream = new RespWriter();
-          ArrowWriter.write(result, asStream(stream));
+          if (format == Format.ARROW) {
+            ArrowWriter.write(result, asStream(stream, query));
+          } else {
+            CsvWriter.write(result, asStream(stream, query));
+          }
           out.bulk(stream.bytes(), 0, stream.length());
         }
       }
@@ -67,7 +74,7 @@ final class TableReplies {
   }
 
   /** Unlike a ByteArrayOutputStream, a RespWriter asks the heap before it grows. */
-  private static OutputStream asStream(RespWriter out) {
+  private static OutputStream asStream(RespWriter out, Query query) {
     return new OutputStream() {
       @Override
       public void write(int b) {
@@ -76,6 +83,7 @@ final class TableReplies {
 
       @Override
       public void write(byte[] bytes, int offset, int length) {
+        query.check();
         out.raw(bytes, offset, length);
       }
     };

@@ -191,6 +191,8 @@ final class TableStages {
     } else if (accept("format")) {
       if (accept("arrow")) {
         format = TableReplies.Format.ARROW;
+      } else if (accept("csv")) {
+        format = TableReplies.Format.CSV;
       } else if (accept("columns")) {
         format = TableReplies.Format.COLUMNS;
       } else {

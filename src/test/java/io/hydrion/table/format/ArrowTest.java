@@ -58,7 +58,7 @@ class ArrowTest {
 
   private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
     return TableTest.all(
-        schema, to -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), to));
+        schema, to -> TestFiles.open(stream).read(schema, to));
   }
 
   static Table random(long seed, int rows) {
@@ -81,7 +81,7 @@ class ArrowTest {
           .isEqualTo(TableTest.all(table));
     }
     Table table = random(seed, 5);
-    Schema seen = ArrowReader.readSchema(write(table));
+    Schema seen = TestFiles.open(write(table)).schema();
     assertThat(seen).isEqualTo(table.schema());
   }
 
@@ -169,7 +169,7 @@ class ArrowTest {
   @Test
   void streamOfArrow_isRead() throws IOException {
     byte[] stream = streamOfArrow();
-    List<List<Object>> rows = read(stream, ArrowReader.readSchema(stream));
+    List<List<Object>> rows = read(stream, TestFiles.open(stream).schema());
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
@@ -210,9 +210,9 @@ class ArrowTest {
       MessageSerializer.serialize(to, batch);
     }
     byte[] stream = out.toByteArray();
-    Schema schema = ArrowReader.readSchema(stream);
+    Schema schema = TestFiles.open(stream).schema();
     assertThatThrownBy(
-            () -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), rows -> {}))
+            () -> TestFiles.open(stream).read(schema, rows -> {}))
         .hasMessageContaining("rows without values");
   }
 
@@ -253,7 +253,7 @@ class ArrowTest {
     }
     table = table.with(rows);
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
-    ArrowReader.read(write(table), schema, MemoryTracker.unlimited(), insertion::add);
+    TestFiles.open(write(table)).read(schema, insertion::add);
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = insertion.finish();
 

@@ -41,8 +41,9 @@ class LoadFuzzTest {
   @MethodSource("csvSeeds")
   @FuzzTest(maxDuration = "10m")
   void csv(byte[] text) {
+    loadAsItIs(text);
     Schema schema = TABLE.schema();
-    load(schema, (query, to) -> CsvReader.read(text, schema, query.memory(), to::add));
+    load(schema, (query, to) -> TestFiles.open(text, query).read(schema, to::add));
   }
 
   static Stream<byte[]> arrowSeeds() throws IOException {
@@ -50,13 +51,27 @@ class LoadFuzzTest {
         ArrowTest.write(TABLE), ArrowTest.write(ArrowTest.random(2, 1)), ArrowTest.streamOfArrow());
   }
 
-  /** Loads into a new table, and into one whose columns have other types. */
   @MethodSource("arrowSeeds")
   @FuzzTest(maxDuration = "10m")
   void arrow(byte[] stream) {
+    loadAsItIs(stream);
+  }
+
+  static Stream<byte[]> parquetSeeds() throws Exception {
+    return Stream.of(ParquetTest.write(ParquetTest.ALL_TYPES + " FROM range(20) t(i)", "COMPRESSION uncompressed"));
+  }
+
+  @MethodSource("parquetSeeds")
+  @FuzzTest(maxDuration = "10m")
+  void parquet(byte[] file) {
+    loadAsItIs(file);
+  }
+
+  /** Loads into a new table, and into one whose columns have other types. */
+  private static void loadAsItIs(byte[] stream) {
     Schema own;
     try {
-      own = ArrowReader.readSchema(stream);
+      own = TestFiles.open(stream).schema();
     } catch (TableException refused) {
       return;
     }
@@ -66,7 +81,7 @@ class LoadFuzzTest {
       other.nullable(column.name(), RandomTables.TYPES.get(type));
     }
     for (Schema schema : List.of(own, other.build())) {
-      load(schema, (query, to) -> ArrowReader.read(stream, schema, query.memory(), to::add));
+      load(schema, (query, to) -> TestFiles.open(stream, query).read(schema, to::add));
     }
   }
 

@@ -383,6 +383,46 @@ class TablesTest extends CommandTest {
     check(list(list(4L)), "rows", "copy");
   }
 
+  private String csvOf(String key) {
+    return (String) run("TABLE.QUERY", "1", key, "FORMAT", "CSV");
+  }
+
+  @Test
+  void load_infersWhatItsOptionsLeaveOpen() {
+    String file = "made today\n1;01/02/2024;n.a.;'a;b'\n";
+    String options =
+        "SKIP 1 DELIMITER ; QUOTE ' NOHEADER NULL n.a. DATEFORMAT %d/%m/%Y TYPE column1 F32";
+    check(1L, ("TABLE.LOAD_t_" + options.replace(' ', '_') + "_" + file).split("_"));
+    check(1L, ("TABLE.LOAD_t_" + file + "_" + options.replace(' ', '_')).split("_"));
+    assertThat(csvOf("t"))
+        .isEqualTo("column1,column2,column3,column4\n" + "1.0,2024-02-01,,\"a;b\"\n".repeat(2));
+    check(
+        "-ERR the table exists, and its column 'column1' is not of type TEXT",
+        "TABLE.LOAD", "t", file, "TYPE", "column1", "TEXT");
+    check("-ERR syntax error", "TABLE.LOAD", "t", file, "DELIMITER");
+    check("-ERR syntax error", "TABLE.LOAD", "t", file, file);
+  }
+
+  @Test
+  void load_thatFails_changesNothing() {
+    check(
+        "-ERR the data are one word: pass the content of a file, not its name",
+        "TABLE.LOAD", "t", "sales.csv");
+    check(
+        "-ERR line 3, column 1 (n): 'x' is not a valid I32",
+        "TABLE.LOAD", "t", "n\n1\nx\n", "TYPE", "n", "I32");
+    check(0L, "EXISTS", "t");
+    createSales();
+    String before = csvOf("sales");
+    check(
+        "-ERR line 2, column 3 (day): the dates may be %d/%m/%Y or %m/%d/%Y: give the date format",
+        "TABLE.LOAD", "sales", "id,city,day\n7,Bern,01/02/2024\n", "REPLACE");
+    check(
+        "-ERR line 3, column 2 (city): the column can't be NULL",
+        "TABLE.LOAD", "sales", "id,city,day\n7,Bern,13/02/2024\n8,,14/02/2024\n");
+    assertThat(csvOf("sales")).isEqualTo(before);
+  }
+
   /** Adds {@code rows key} to the commands of a test. */
   @Override
   protected void check(Object expected, String... command) {

@@ -1,5 +1,8 @@
 package io.hydrion.server.http.routes;
 
+import io.vertx.core.internal.buffer.BufferInternal;
+import io.netty.buffer.Unpooled;
+import io.hydrion.util.Bytes;
 import static io.hydrion.server.http.routes.RefusedCommands.NOT_ONE_REPLY_EACH;
 
 import io.hydrion.server.http.Exchange;
@@ -25,6 +28,8 @@ public final class RedisRoutes implements Routes {
     BASE64,
     RESP
   }
+
+  private static final String CSV = "text/csv";
 
   private final HttpGateway gateway;
 
@@ -67,6 +72,7 @@ public final class RedisRoutes implements Routes {
   private static void runOne(Exchange exchange, OutputBuffer command) {
     RefusedCommands.check(command, 0, false);
     Format format = format(exchange.request());
+    boolean wantsCsv = CSV.equalsIgnoreCase(exchange.request().getHeader("accept"));
     exchange.run(
         command,
         replies -> {
@@ -76,7 +82,10 @@ public final class RedisRoutes implements Routes {
             throw new HttpException(400, NOT_ONE_REPLY_EACH);
           }
           int status = writer.isError() ? 400 : 200;
-          if (format == Format.RESP) {
+          if (wantsCsv && replies[0] == '$' && replies[1] != '-') {
+            respondCsv(exchange, replies);
+            return;
+          } else if (format == Format.RESP) {
             exchange.respond(status, "application/octet-stream", out.add(replies).toBuffer());
             return;
           }
@@ -86,6 +95,17 @@ public final class RedisRoutes implements Routes {
           }
           exchange.respondJson(status, out);
         });
+  }
+
+  /** Responds with a bulk string as it is. */
+  private static void respondCsv(Exchange exchange, byte[] reply) {
+    int start = Bytes.string(reply, 0, Math.min(reply.length, 16)).indexOf('\n') + 1;
+    int length = (int) Bytes.parseLong(reply, 1, start - 3);
+    exchange.request().response().putHeader("x-content-type-options", "nosniff");
+    exchange.respond(
+        200,
+        CSV + "; charset=utf-8",
+        BufferInternal.buffer(Unpooled.wrappedBuffer(reply, start, length)));
   }
 
   private void pipeline(RoutingContext context) {

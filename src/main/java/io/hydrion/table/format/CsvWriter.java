@@ -1,5 +1,6 @@
 package io.hydrion.table.format;
 
+import java.io.BufferedOutputStream;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
@@ -15,7 +16,8 @@ public final class CsvWriter {
 
   private CsvWriter() {}
 
-  public static void write(Result result, OutputStream out) throws IOException {
+  public static void write(Result result, OutputStream to) throws IOException {
+    OutputStream out = new BufferedOutputStream(to);
     for (int i = 0; i < result.fields().size(); i++) {
       write(Bytes.utf8(result.fields().get(i).name()), i, out);
     }
@@ -33,6 +35,7 @@ public final class CsvWriter {
         out.write('\n');
       }
     }
+    out.flush();
   }
 
   private static void write(byte[] field, int column, OutputStream out) throws IOException {
@@ -41,7 +44,7 @@ public final class CsvWriter {
     }
     boolean quote = field.length == 0;
     for (byte b : field) {
-      quote |= b == '"' || b == ',' || b == '\n' || b == '\r';
+      quote |= b == '"' || b == ',' || b == ';' || b == '|' || b == '\t' || b == '\n' || b == '\r';
     }
     if (!quote) {
       out.write(field);
