@@ -82,7 +82,7 @@
     <optional>true</optional>
     <!-- The groups of the jars that stay off the class path until DeferredJars adds them. -->
     <deferred.groups>
-      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq
+      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq,dev.hardwood,org.xerial.snappy
     </deferred.groups>
     <!-- The tag of the tests that only the profile `long-tests` runs. -->
     <test.excluded>long</test.excluded>
@@ -356,6 +356,18 @@
       <version>${arrow.version}</version>
     </dependency>
 
+    <!-- Parquet files: loaded with the first one -->
+    <dependency>
+      <groupId>dev.hardwood</groupId>
+      <artifactId>hardwood-core</artifactId>
+      <version>${hardwood.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.xerial.snappy</groupId>
+      <artifactId>snappy-java</artifactId>
+      <version>${snappy.version}</version>
+      <optional>${optional}</optional>
+    </dependency>
     <!-- SQL for tables: loaded with the first TABLE.SQL. Applications that want it add it themselves. -->
     <dependency>
       <groupId>org.apache.calcite</groupId>
@@ -897,6 +909,7 @@
             <relocation><pattern>com.google.</pattern><shadedPattern>io.hydrion.shaded.com.google.</shadedPattern></relocation>
             <relocation><pattern>com.jayway.</pattern><shadedPattern>io.hydrion.shaded.com.jayway.</shadedPattern></relocation>
             <relocation><pattern>com.yahoo.</pattern><shadedPattern>io.hydrion.shaded.com.yahoo.</shadedPattern></relocation>
+            <relocation><pattern>dev.hardwood.</pattern><shadedPattern>io.hydrion.shaded.dev.hardwood.</shadedPattern></relocation>
             <relocation><pattern>io.micrometer.</pattern><shadedPattern>io.hydrion.shaded.io.micrometer.</shadedPattern></relocation>
             <relocation><pattern>io.netty.</pattern><shadedPattern>io.hydrion.shaded.io.netty.</shadedPattern></relocation>
             <relocation><pattern>io.scalecube.</pattern><shadedPattern>io.hydrion.shaded.io.scalecube.</shadedPattern></relocation>
@@ -952,6 +965,7 @@
                 <exclude>META-INF/services/java.sql.Driver</exclude>
                 <!-- The plug-in does not move these; their versions for older Javas do the same. -->
                 <exclude>META-INF/versions/*/com/**</exclude>
+                <exclude>META-INF/versions/*/dev/**</exclude>
                 <exclude>META-INF/versions/*/org/**</exclude>
                 <exclude>META-INF/versions/*/reactor/**</exclude>
                 <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
@@ -1004,6 +1018,7 @@
                   <include>com.dynatrace.hash4j:*</include>
                   <include>com.github.ben-manes.caffeine:*</include>
                   <include>com.google.flatbuffers:*</include>
+                  <include>dev.hardwood:*</include>
                   <include>it.unimi.dsi:*</include>
                   <include>org.apache.arrow:*</include>
                 </includes>

@@ -19,7 +19,7 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.LoadOptions;
 import io.hydrion.cli.shell.ShellSession;
 import io.hydrion.cli.shell.TableUpload;
-import io.hydrion.util.Printable;
+import io.hydrion.util.text.Printable;
 import io.hydrion.util.io.OsErrors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

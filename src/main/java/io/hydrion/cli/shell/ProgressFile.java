@@ -47,8 +47,7 @@ final class ProgressFile implements ByteSource {
 
   @Override
   public ByteBuffer readInside(long offset, int size) {
-    MemoryTracker.requireHeap(size);
-    ByteBuffer bytes = ByteBuffer.allocate(size);
+    ByteBuffer bytes = ByteBuffer.wrap(MemoryTracker.newBytes(size));
     try {
       while (bytes.hasRemaining()) {
         if (channel.read(bytes, offset + bytes.position()) < 0) {

@@ -28,7 +28,7 @@ import io.hydrion.table.format.ArrowWriter;
 import static io.hydrion.cli.shell.ShellSession.bytes;
 
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.util.Printable;
+import io.hydrion.util.text.Printable;
 import io.hydrion.util.Slots;
 
 /**

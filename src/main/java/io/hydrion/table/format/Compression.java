@@ -79,7 +79,7 @@ enum Compression {
 
   private static byte[] allocate(int size, MemoryTracker memory) {
     memory.take(size);
-    return new byte[size];
+    return MemoryTracker.newBytes(size);
   }
 
   private static void require(boolean isRight) throws IOException {

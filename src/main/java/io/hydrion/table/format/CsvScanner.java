@@ -214,7 +214,7 @@ final class CsvScanner implements AutoCloseable {
     int length = lengths[field] - doubledQuotes[field];
     if (unescaped.length < length) {
       memory.take(length - unescaped.length);
-      unescaped = new byte[length];
+      unescaped = MemoryTracker.newBytes(length);
     }
     for (int from = start, to = 0; to < length; to++) {
       unescaped[to] = text[from];

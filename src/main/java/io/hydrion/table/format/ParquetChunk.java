@@ -234,7 +234,7 @@ final class ParquetChunk implements RowAssembler.Values {
     require(to.type().equals(Type.BYTES));
     long[] lengths = deltas(data, count);
     pageMemory.take(data.remaining());
-    ByteBuffer value = ByteBuffer.allocate(data.remaining()).limit(0);
+    ByteBuffer value = ByteBuffer.wrap(MemoryTracker.newBytes(data.remaining())).limit(0);
     long total = 0;
     for (int i = 0; i < count; i++) {
       int prefix = prefixes == null ? 0 : (int) prefixes[i];
@@ -250,7 +250,7 @@ final class ParquetChunk implements RowAssembler.Values {
     int width = column.width();
     require(width > 0 && (long) width * count == data.remaining());
     pageMemory.take(data.remaining());
-    byte[] plain = new byte[data.remaining()];
+    byte[] plain = MemoryTracker.newBytes(data.remaining());
     for (int stream = 0; stream < width; stream++) {
       for (int i = 0; i < count; i++) {
         plain[i * width + stream] = data.get();
@@ -262,7 +262,7 @@ final class ParquetChunk implements RowAssembler.Values {
   private int[] runs(ByteBuffer data, int bits, int count) throws IOException {
     require(count == 0 || bits == 0 || data.hasRemaining());
     pageMemory.take((long) Integer.BYTES * count);
-    int[] numbers = new int[count];
+    int[] numbers = MemoryTracker.allocate((long) Integer.BYTES * count, () -> new int[count]);
     int start = data.arrayOffset() + data.position();
     new RleBitPackingHybridDecoder(data.array(), start, data.remaining(), bits)
         .readInts(numbers, 0, count);
@@ -276,7 +276,7 @@ final class ParquetChunk implements RowAssembler.Values {
     long miniblocks = header.readVarint();
     require(miniblocks > 0 && miniblocks <= blockSize && blockSize <= 1 << 16);
     pageMemory.take((long) Long.BYTES * count);
-    long[] numbers = new long[count];
+    long[] numbers = MemoryTracker.allocate((long) Long.BYTES * count, () -> new long[count]);
     var decoder = new DeltaBinaryPackedDecoder(data.array(), data.arrayOffset() + data.position());
     decoder.readLongs(numbers, null, 0);
     data.position(decoder.getPos() - data.arrayOffset());

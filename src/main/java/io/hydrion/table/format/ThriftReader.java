@@ -38,7 +38,7 @@ final class ThriftReader extends ThriftCompactReader {
   public byte[] readBinary() throws IOException {
     int size = fitting(readVarint());
     memory.take(2L * size);
-    byte[] bytes = new byte[size];
+    byte[] bytes = MemoryTracker.newBytes(size);
     readBytes(bytes);
     return bytes;
   }

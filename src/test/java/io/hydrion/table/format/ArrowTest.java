@@ -1,5 +1,14 @@
 package io.hydrion.table.format;
 
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.apache.arrow.vector.ipc.message.IpcOption;
+import org.apache.arrow.vector.ipc.ArrowFileWriter;
+import org.apache.arrow.vector.compression.CompressionUtil.CodecType;
+import org.apache.arrow.vector.compression.NoCompressionCodec;
+import org.apache.arrow.vector.compression.CompressionCodec;
+import org.apache.arrow.memory.ArrowBuf;
+import java.util.Arrays;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -175,6 +184,72 @@ class ArrowTest {
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
   }
 
+  /** Two batches, each with a dictionary's codes and with texts. */
+  private static byte[] fileOfArrow(CodecType type) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowStreamReader in =
+            new ArrowStreamReader(new ByteArrayInputStream(streamOfArrow()), allocator)) {
+      in.loadNextBatch();
+      try (ArrowFileWriter writer =
+          new ArrowFileWriter(
+              in.getVectorSchemaRoot(), in, Channels.newChannel(out), null, IpcOption.DEFAULT, new Codecs(), type)) {
+        writer.writeBatch();
+        writer.writeBatch();
+      }
+    }
+    return out.toByteArray();
+  }
+
+  private static final class Codecs implements CompressionCodec.Factory {
+    @Override
+    public CompressionCodec createCodec(CodecType type, int level) {
+      return createCodec(type);
+    }
+
+    @Override
+    public CompressionCodec createCodec(CodecType type) {
+      if (type == CodecType.NO_COMPRESSION) {
+        return NoCompressionCodec.INSTANCE;
+      }
+      return new CompressionCodec() {
+        @Override
+        public ArrowBuf compress(BufferAllocator allocator, ArrowBuf plain) {
+          byte[] bytes = new byte[(int) plain.writerIndex()];
+          plain.getBytes(0, bytes);
+          plain.close();
+          boolean isKept = bytes.length == 1; // as writers do where nothing is gained
+          byte[] packed = isKept ? bytes : (type == CodecType.ZSTD ? Codec.ZSTD : Codec.LZ4).encode(bytes);
+          ArrowBuf buffer = allocator.buffer(Long.BYTES + (long) packed.length);
+          buffer.writeLong(isKept ? -1 : bytes.length);
+          buffer.writeBytes(packed);
+          return buffer;
+        }
+
+        @Override
+        public ArrowBuf decompress(BufferAllocator allocator, ArrowBuf packed) {
+          throw new AssertionError();
+        }
+
+        @Override
+        public CodecType getCodecType() {
+          return type;
+        }
+      };
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void fileOfArrow_isRead(CodecType codec) throws IOException {
+    byte[] file = fileOfArrow(codec);
+    Schema schema = TestFiles.open(file).schema();
+    List<List<Object>> rows = read(streamOfArrow(), schema);
+    assertThat(read(file, schema)).containsExactly(rows.get(0), rows.get(1), rows.get(0), rows.get(1));
+    assertThatThrownBy(() -> read(Arrays.copyOf(file, file.length - 1), schema))
+        .hasMessage("the Arrow file ends too early");
+  }
+
   @Test
   void valuesOfOtherTypes_areConverted() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -220,15 +295,15 @@ class ArrowTest {
   void damagedStream_isRefusedOrHarmless() throws IOException {
     long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
     Random random = new Random(seed);
-    Table table = random(seed, 40);
-    byte[] whole = write(table);
-    for (int i = 0; i < 3000; i++) {
+    List<byte[]> wholes = List.of(write(random(seed, 40)), fileOfArrow(CodecType.ZSTD));
+    for (int i = 0; i < 4000; i++) {
+      byte[] whole = wholes.get(i % 2);
       byte[] bytes = whole.clone();
       for (int flips = random.nextInt(3); flips >= 0; flips--) {
         bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
       }
       try {
-        read(bytes, table.schema());
+        read(bytes, TestFiles.open(whole).schema());
       } catch (TableException refused) {
         assertThat(refused.reason()).isNotEqualTo(TableException.Reason.MEMORY);
       } catch (RuntimeException | OutOfMemoryError e) {

@@ -114,6 +114,9 @@ class TableValueTest {
       for (int i = 0; i < 200; i++) {
         change(primary, "TABLE.DELETE t WHERE id=" + 997 * i, "TABLE.INSERT t ROWS 1 " + -i + " 0");
       }
+      // Its long lines make row groups that are not full.
+      String inferred = "day;note\n" + ("31.1.2024;" + "x".repeat(1000) + "\n").repeat(40_000);
+      assertThat(run(primary, "TABLE.LOAD", "inferred", inferred)).isEqualTo(40_000L);
       Object digest = run(primary, "DEBUG DIGEST");
       await().untilAsserted(() -> assertThat(run(replica, "DEBUG DIGEST")).isEqualTo(digest));
     }

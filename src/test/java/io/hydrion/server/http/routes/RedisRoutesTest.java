@@ -37,6 +37,14 @@ class RedisRoutesTest {
   }
 
   @Test
+  void csv_isLoadedAndReturnedAsItIs() {
+    assertThat(HTTP.post("/table.load/t?NULL=x", "a;b\n1;x\n")).isEqualTo("200 {\"result\":1}");
+    String query = "[\"TABLE.QUERY\", 1, \"t\", \"FORMAT\", \"CSV\"]";
+    assertThat(HTTP.post("/", query, "accept", "text/csv")).isEqualTo("200 a,b\n1,\n");
+    assertThat(HTTP.post("/", query.replace("1", "9"), "accept", "text/csv")).startsWith("400 {");
+  }
+
+  @Test
   void commandInTheBody_isAnsweredWithAResultOrAnError() {
     assertThat(HTTP.post("/", "[\"SET\", \"foo\", \"bar\", \"EX\", 100]"))
         .isEqualTo("200 {\"result\":\"OK\"}");

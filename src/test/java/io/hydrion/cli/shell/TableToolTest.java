@@ -1,0 +1,156 @@
+package io.hydrion.cli.shell;
+
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.ArrayList;
+import java.util.stream.Stream;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.config.Config;
+import io.hydrion.Hydrion;
+import io.hydrion.cli.TableTool;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code hydrion table load}. */
+@Timeout(120)
+class TableToolTest {
+  /** More than one piece, window and row group, with line ends in quotes. */
+  private static final String LARGE = "n,note\n" + "1,\"a \"\"long\"\"\nnote, really\"\n".repeat(70_000);
+
+  @TempDir Path directory;
+  private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+  private final ByteArrayOutputStream err = new ByteArrayOutputStream();
+  private Hydrion server;
+
+  /** Runs when half of the file has been loaded. */
+  private Runnable halfWay = () -> {};
+
+  @BeforeEach
+  void start() {
+    server = Hydrion.start(Config.builder().port(0).set("dir", directory.toString()).build());
+  }
+
+  @AfterEach
+  void stop() {
+    server.close();
+  }
+
+  private int load(String content, String... options) throws IOException {
+    Path file = Files.writeString(directory.resolve("t.csv"), content);
+    return runTool("", Stream.concat(Stream.of(file.toString()), Stream.of(options)).toList());
+  }
+
+  private int runTool(String input, List<String> arguments) {
+    out.reset();
+    err.reset();
+    PrintStream progress =
+        new PrintStream(err, true, UTF_8) {
+          @Override
+          public void print(String line) {
+            super.print(line);
+            if (line.matches("loading: [56]. %.*\n")) {
+              halfWay.run();
+            }
+          }
+        };
+    List<String> all = new ArrayList<>(List.of("load", "-p", "" + server.port()));
+    all.addAll(arguments);
+    return new TableTool(new PrintStream(out, true, UTF_8), progress, new ByteArrayInputStream(input.getBytes(UTF_8)))
+        .run(all);
+  }
+
+  private String table() {
+    return (String) run(server, "TABLE.QUERY", "1", "t", "FORMAT", "CSV");
+  }
+
+  private Object keys() {
+    return run(server, "KEYS", "*");
+  }
+
+  @Test
+  void largeFile_getsTheTypesOfAllItsRows() throws IOException {
+    assertThat(load(LARGE + "007,x\n")).isZero();
+
+    assertThat(table()).isEqualTo(LARGE + "007,x\n");
+    assertThat(out.toString(UTF_8)).matches("n +TEXT\nnote +TEXT\n70001 rows loaded into t\n");
+    assertThat(err.toString(UTF_8)).contains("checking: ", "loading: ", " % of 1 MiB");
+    assertThat(keys()).isEqualTo(List.of("t"));
+    assertThat(run(server, "TTL", "t")).isEqualTo(-1L);
+  }
+
+  @Test
+  void standardInput_isLoadedWithOptions() {
+    List<String> arguments = List.of("-", "t", "--no-header", "--type", "column1=F64", "--null", "x");
+    assertThat(runTool("1\tx\n", arguments)).isZero();
+    assertThat(table()).isEqualTo("column1,column2\n1.0,\n");
+  }
+
+  @Test
+  void wrongLastRow_changesNothing() throws IOException {
+    assertThat(load(LARGE + "x,y\n", "--type", "n=I32")).isOne();
+    assertThat(keys()).isEqualTo(List.of());
+
+    assertThat(load("n,note\n5,old\n")).isZero();
+    for (String mode : List.of("--append", "--replace")) {
+      assertThat(load(LARGE + "x,y\n", mode)).isOne();
+      assertThat(err.toString(UTF_8)).endsWith("line 140002, column 1 (n): 'x' is not a valid I64\n");
+      assertThat(table()).isEqualTo("n,note\n5,old\n");
+      assertThat(keys()).isEqualTo(List.of("t"));
+    }
+  }
+
+  @Test
+  void existingTable_needsAMode_andKeepsItsDefinition() throws IOException {
+    run(server, "TABLE.CREATE t SCHEMA 2 n I32 note TEXT DICT NULL".split(" "));
+    run(server, "TABLE.INDEX", "t", "n");
+    run(server, "PEXPIREAT", "t", "99999999999999");
+
+    assertThat(load("n\n1\n")).isOne();
+    assertThat(load("n\n2\n", "--append")).isZero();
+    assertThat(load("n\n3\n", "--append")).isZero();
+    assertThat(table()).isEqualTo("n,note\n2,\n3,\n");
+    assertThat(load("n\n4\n", "--replace")).isZero();
+
+    assertThat(table()).isEqualTo("n,note\n4,\n");
+    assertThat(run(server, "TABLE.INFO", "t").toString())
+        .contains("[n, I32, NOT NULL]", "indexes, [n]", "dictionaries, [note]");
+    assertThat(run(server, "PEXPIRETIME", "t")).isEqualTo(99999999999999L);
+  }
+
+  @Test
+  void rowsThatTheServerLoses_areNoticed() throws IOException {
+    halfWay = () -> run(server, "FLUSHALL");
+    assertThat(load(LARGE + LARGE)).isOne();
+    assertThat(err.toString(UTF_8)).contains("the server has lost rows");
+    assertThat(keys()).isEqualTo(List.of());
+  }
+
+  @Test
+  void keyThatAppearsMeanwhile_isKept() throws IOException {
+    halfWay = () -> run(server, "SET", "t", "mine");
+    assertThat(load(LARGE)).isOne();
+    assertThat(server.client().get("t")).isEqualTo("mine");
+    assertThat(keys()).isEqualTo(List.of("t"));
+  }
+
+  @Test
+  void appendThatTheServerRefuses_tellsHowFarItGot() throws IOException {
+    assertThat(load("n,note\n0,x\n")).isZero();
+    halfWay = () -> run(server, "CONFIG", "SET", "min-replicas-to-write", "1");
+    assertThat(load(LARGE + LARGE.substring(7), "--append")).isOne();
+    long appended = (Long) ((List<?>) run(server, "TABLE.INFO", "t")).get(1) - 1;
+    assertThat(appended).isPositive();
+    assertThat(err.toString(UTF_8)).endsWith("the first " + appended + " rows were appended\n");
+  }
+}
