@@ -1,5 +1,8 @@
 package io.hydrion.table.format;
 
+import dev.hardwood.internal.encoding.simd.VectorSupport;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.io.IOException;
 import java.io.EOFException;
 import java.nio.ByteBuffer;
@@ -30,6 +33,13 @@ final class ParquetChunk implements RowAssembler.Values {
 
   private static final int HEADER_MAX = 16 << 20;
 
+  /** Hardwood would tell the console that it runs without SIMD. A logger must be held to stay. */
+  private static final Logger SIMD_LOG = Logger.getLogger(VectorSupport.class.getName());
+
+  static {
+    SIMD_LOG.setLevel(Level.WARNING);
+  }
+
   private final ByteSource source;
   private final ParquetColumn column;
   private final CompressionCodec codec;
@@ -59,6 +69,9 @@ final class ParquetChunk implements RowAssembler.Values {
       int rows,
       MemoryTracker memory,
       Runnable check) {
+    TableException.checkFormat(
+        chunk.metaData().numValues() == rows && chunk.metaData().type() == column.physicalType(),
+        "a Parquet column does not match its row group");
     this.source = source;
     this.column = column;
     this.check = check;

@@ -1,5 +1,8 @@
 package io.hydrion.cli.shell;
 
+import org.jspecify.annotations.Nullable;
+import io.hydrion.LocalDeployment;
+import io.hydrion.testing.CommandTest;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.ByteArrayInputStream;
@@ -10,7 +13,6 @@ import java.util.List;
 import java.util.ArrayList;
 import java.util.stream.Stream;
 import static java.nio.charset.StandardCharsets.UTF_8;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.config.Config;
@@ -48,10 +50,10 @@ class TableToolTest {
 
   private int load(String content, String... options) throws IOException {
     Path file = Files.writeString(directory.resolve("t.csv"), content);
-    return runTool("", Stream.concat(Stream.of(file.toString()), Stream.of(options)).toList());
+    return runTool(server.port(), "", Stream.concat(Stream.of(file.toString()), Stream.of(options)).toList());
   }
 
-  private int runTool(String input, List<String> arguments) {
+  private int runTool(int port, String input, List<String> arguments) {
     out.reset();
     err.reset();
     PrintStream progress =
@@ -64,18 +66,22 @@ class TableToolTest {
             }
           }
         };
-    List<String> all = new ArrayList<>(List.of("load", "-p", "" + server.port()));
+    List<String> all = new ArrayList<>(List.of("load", "-p", "" + port));
     all.addAll(arguments);
     return new TableTool(new PrintStream(out, true, UTF_8), progress, new ByteArrayInputStream(input.getBytes(UTF_8)))
         .run(all);
   }
 
-  private String table() {
-    return (String) run(server, "TABLE.QUERY", "1", "t", "FORMAT", "CSV");
+  private @Nullable Object run(String... words) {
+    return CommandTest.run(server.client(), words);
   }
 
-  private Object keys() {
-    return run(server, "KEYS", "*");
+  private @Nullable Object table() {
+    return run("TABLE.QUERY", "1", "t", "FORMAT", "CSV");
+  }
+
+  private @Nullable Object keys() {
+    return run("KEYS", "*");
   }
 
   @Test
@@ -86,14 +92,25 @@ class TableToolTest {
     assertThat(out.toString(UTF_8)).matches("n +TEXT\nnote +TEXT\n70001 rows loaded into t\n");
     assertThat(err.toString(UTF_8)).contains("checking: ", "loading: ", " % of 1 MiB");
     assertThat(keys()).isEqualTo(List.of("t"));
-    assertThat(run(server, "TTL", "t")).isEqualTo(-1L);
+    assertThat(run("TTL", "t")).isEqualTo(-1L);
   }
 
   @Test
   void standardInput_isLoadedWithOptions() {
     List<String> arguments = List.of("-", "t", "--no-header", "--type", "column1=F64", "--null", "x");
-    assertThat(runTool("1\tx\n", arguments)).isZero();
+    assertThat(runTool(server.port(), "1\tx\n", arguments)).isZero();
     assertThat(table()).isEqualTo("column1,column2\n1.0,\n");
+  }
+
+  @Test
+  void inACluster_theTableGoesToTheNodeOfItsKey() {
+    try (LocalDeployment cluster = LocalDeployment.builder().shards(2).start()) {
+      for (String key : List.of("a", "b", "{b}x", "a{", "{}b")) {
+        int port = cluster.servers().getFirst().port();
+        assertThat(runTool(port, "n\n1\n", List.of("-", key))).as("%s", err).isZero();
+        assertThat(CommandTest.run(cluster.primary(key).client(), "TYPE", key)).isEqualTo("table");
+      }
+    }
   }
 
   @Test
@@ -112,9 +129,9 @@ class TableToolTest {
 
   @Test
   void existingTable_needsAMode_andKeepsItsDefinition() throws IOException {
-    run(server, "TABLE.CREATE t SCHEMA 2 n I32 note TEXT DICT NULL".split(" "));
-    run(server, "TABLE.INDEX", "t", "n");
-    run(server, "PEXPIREAT", "t", "99999999999999");
+    run("TABLE.CREATE t SCHEMA 2 n I32 note TEXT DICT NULL".split(" "));
+    run("TABLE.INDEX", "t", "n");
+    run("PEXPIREAT", "t", "99999999999999");
 
     assertThat(load("n\n1\n")).isOne();
     assertThat(load("n\n2\n", "--append")).isZero();
@@ -123,14 +140,14 @@ class TableToolTest {
     assertThat(load("n\n4\n", "--replace")).isZero();
 
     assertThat(table()).isEqualTo("n,note\n4,\n");
-    assertThat(run(server, "TABLE.INFO", "t").toString())
+    assertThat(String.valueOf(run("TABLE.INFO", "t")))
         .contains("[n, I32, NOT NULL]", "indexes, [n]", "dictionaries, [note]");
-    assertThat(run(server, "PEXPIRETIME", "t")).isEqualTo(99999999999999L);
+    assertThat(run("PEXPIRETIME", "t")).isEqualTo(99999999999999L);
   }
 
   @Test
   void rowsThatTheServerLoses_areNoticed() throws IOException {
-    halfWay = () -> run(server, "FLUSHALL");
+    halfWay = () -> run("FLUSHALL");
     assertThat(load(LARGE + LARGE)).isOne();
     assertThat(err.toString(UTF_8)).contains("the server has lost rows");
     assertThat(keys()).isEqualTo(List.of());
@@ -138,7 +155,7 @@ class TableToolTest {
 
   @Test
   void keyThatAppearsMeanwhile_isKept() throws IOException {
-    halfWay = () -> run(server, "SET", "t", "mine");
+    halfWay = () -> run("SET", "t", "mine");
     assertThat(load(LARGE)).isOne();
     assertThat(server.client().get("t")).isEqualTo("mine");
     assertThat(keys()).isEqualTo(List.of("t"));
@@ -147,9 +164,9 @@ class TableToolTest {
   @Test
   void appendThatTheServerRefuses_tellsHowFarItGot() throws IOException {
     assertThat(load("n,note\n0,x\n")).isZero();
-    halfWay = () -> run(server, "CONFIG", "SET", "min-replicas-to-write", "1");
+    halfWay = () -> run("CONFIG", "SET", "min-replicas-to-write", "1");
     assertThat(load(LARGE + LARGE.substring(7), "--append")).isOne();
-    long appended = (Long) ((List<?>) run(server, "TABLE.INFO", "t")).get(1) - 1;
+    long appended = (Long) ((List<?>) server.client().call("TABLE.INFO", "t")).get(1) - 1;
     assertThat(appended).isPositive();
     assertThat(err.toString(UTF_8)).endsWith("the first " + appended + " rows were appended\n");
   }
