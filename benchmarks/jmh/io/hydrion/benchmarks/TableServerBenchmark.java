@@ -1,8 +1,5 @@
 package io.hydrion.benchmarks;
 
-import io.hydrion.table.format.ByteSource;
-import io.hydrion.table.format.TableFile;
-import io.hydrion.table.format.LoadOptions;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.table.Rows;
@@ -15,7 +12,10 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.encoding.Longs;
 import io.hydrion.table.encoding.Packer;
 import io.hydrion.table.format.ArrowWriter;
+import io.hydrion.table.format.ByteSource;
 import io.hydrion.table.format.Codec;
+import io.hydrion.table.format.LoadOptions;
+import io.hydrion.table.format.TableFile;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
@@ -111,8 +111,10 @@ public final class TableServerBenchmark {
         rounds,
         () -> {
           TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
-          TableFile file = TableFile.open(ByteSource.of(stream), LoadOptions.NONE, MemoryTracker.unlimited(), () -> {});
-file.read(file.schema(), insertion::add);
+          TableFile file =
+              TableFile.open(
+                  ByteSource.of(stream), LoadOptions.NONE, MemoryTracker.unlimited(), () -> {});
+          file.read(file.schema(), insertion::add);
           insertion.finish();
         });
   }

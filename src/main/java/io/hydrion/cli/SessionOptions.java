@@ -1,11 +1,11 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.shell.ShellSession;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.cli.shell.ShellSession;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 

@@ -13,9 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Stack;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.IParameterPreprocessor;
@@ -34,7 +32,8 @@ import picocli.CommandLine.Parameters;
     description = {
       "Runs commands on a server: the one given, those on standard input, or those typed at a"
           + " prompt.",
-      "It follows the redirects of a cluster. -h HOST is --host HOST. The exit status is 1 after an error."
+      "It follows the redirects of a cluster. -h HOST is --host HOST. The exit status is 1 after an"
+          + " error."
     })
 public final class ShellTool extends Tool {
   @Mixin private SessionOptions server = new SessionOptions();
@@ -112,5 +111,4 @@ public final class ShellTool extends Tool {
       return 1;
     }
   }
-
 }

@@ -1,26 +1,26 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.shell.ShellSession;
+import io.hydrion.cli.shell.TableUpload;
+import io.hydrion.table.Column;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.format.LoadOptions;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
-import java.nio.channels.FileChannel;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.nio.file.StandardOpenOption;
 import java.nio.channels.Channels;
-import java.util.List;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
-import java.util.Map;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.table.Column;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.format.LoadOptions;
-import io.hydrion.cli.shell.ShellSession;
-import io.hydrion.cli.shell.TableUpload;
-import io.hydrion.util.text.Printable;
-import io.hydrion.util.io.OsErrors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -108,7 +108,8 @@ public final class TableTool extends Tool {
 
   @Override
   int run() {
-    String name = key != null ? key : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*$", "");
+    String name =
+        key != null ? key : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*$", "");
     TableUpload.Mode mode =
         replaces
             ? TableUpload.Mode.REPLACE
@@ -118,7 +119,8 @@ public final class TableTool extends Tool {
       Map<String, Type> parsed = new LinkedHashMap<>();
       types.forEach((column, type) -> parsed.put(column, Type.parse(type)));
       LoadOptions options =
-          new LoadOptions(format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, parsed);
+          new LoadOptions(
+              format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, parsed);
       TableUpload upload = new TableUpload(session, name, channel, err);
       for (Column column : upload.run(options, mode).columns()) {
         out.printf("%-30s %s%n", Printable.line(column.name()), column.type());

@@ -1,14 +1,15 @@
 package io.hydrion.cli.shell;
 
-import java.io.IOException;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.format.ByteSource;
 import java.io.EOFException;
-import java.io.UncheckedIOException;
+import java.io.IOException;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.format.ByteSource;
+
 /** A file that reports how far each pass over it has come. */
 final class ProgressFile implements ByteSource {
   /** A smaller file is done before anyone wonders. */

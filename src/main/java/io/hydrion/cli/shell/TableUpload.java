@@ -1,35 +1,35 @@
 package io.hydrion.cli.shell;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.io.PrintStream;
-import java.io.ByteArrayOutputStream;
-import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.HashMap;
-import java.util.Random;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.Rows;
-import io.hydrion.table.Schema;
-import io.hydrion.table.Column;
-import io.hydrion.table.cpu.Result;
-import io.hydrion.table.plan.Field;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.format.TableFile;
-import io.hydrion.table.format.LoadOptions;
-import io.hydrion.table.format.ArrowWriter;
 import static io.hydrion.cli.shell.ShellSession.bytes;
 
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.util.text.Printable;
+import io.hydrion.table.Column;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import io.hydrion.table.format.ArrowWriter;
+import io.hydrion.table.format.LoadOptions;
+import io.hydrion.table.format.TableFile;
+import io.hydrion.table.plan.Field;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.text.Printable;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a file as TABLE.LOAD would, and sends its rows in pieces of Arrow (decision 147). A new or

@@ -1,17 +1,17 @@
 package io.hydrion.table.format;
 
-import java.nio.ByteOrder;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.data.MemoryTracker;
-import org.apache.arrow.flatbuf.CompressionType;
-import io.hydrion.table.format.RowAssembler.Values;
 import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.format.RowAssembler.Values;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.IntBuffer;
+import org.apache.arrow.flatbuf.CompressionType;
 import org.apache.arrow.flatbuf.RecordBatch;
+import org.jspecify.annotations.Nullable;
 
 /** The columns of one record batch, which must be opened in their order. */
 final class ArrowBatch {
@@ -58,7 +58,8 @@ final class ArrowBatch {
   private ByteBuffer next(long bytes) {
     var of = batch.buffers(buffer++);
     TableException.checkFormat(
-        of.offset() >= 0 && of.length() <= body.length - of.offset(), "an Arrow column is too short");
+        of.offset() >= 0 && of.length() <= body.length - of.offset(),
+        "an Arrow column is too short");
     ByteBuffer data = body.source.read(body.offset + of.offset(), of.length());
     if (compression != null && data.hasRemaining()) {
       TableException.checkFormat(data.remaining() >= Long.BYTES, "an Arrow column is too short");

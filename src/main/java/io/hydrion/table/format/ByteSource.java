@@ -1,9 +1,10 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.data.TableException;
+import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.data.TableException;
+
 /** The bytes of a file, which are read in any order. */
 public interface ByteSource {
   long length();

@@ -1,18 +1,19 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.data.Times;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Utf8;
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.math.RoundingMode;
-import java.util.List;
 import java.util.ArrayList;
-import java.util.Set;
+import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Times;
-import io.hydrion.table.data.Utf8;
+
 /** The types that hold all values of a CSV column so far without loss. */
 final class ColumnProfile {
   /** What other programs write for NULL. In a column of text, these are texts. */

@@ -1,13 +1,13 @@
 package io.hydrion.table.format;
 
-import java.io.IOException;
-import java.io.ByteArrayInputStream;
-import java.nio.ByteBuffer;
-import java.util.zip.GZIPInputStream;
-import io.hydrion.util.OptionalDependency;
-import io.hydrion.table.encoding.Packer;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.encoding.Packer;
+import io.hydrion.util.OptionalDependency;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.zip.GZIPInputStream;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 import org.xerial.snappy.Snappy;

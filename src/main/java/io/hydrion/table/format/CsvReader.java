@@ -1,25 +1,26 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.Column;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Times;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Utf8;
+import io.hydrion.table.data.ValueText;
+import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.Rows;
-import io.hydrion.table.RowGroup;
-import io.hydrion.table.Schema;
-import io.hydrion.table.Column;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.ValueText;
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Times;
-import io.hydrion.table.data.Utf8;
+
 /** Reads CSV, and infers what the options leave open. Types follow from all rows, not a sample. */
 final class CsvReader implements TableFile {
   /** The comma comes last: it is also found in numbers and in text. */

@@ -1,12 +1,13 @@
 package io.hydrion.table.format;
 
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
-import io.hydrion.util.Bytes;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+
 /** Splits CSV (RFC 4180, with any line ending) into records and fields, a window at a time. */
 final class CsvScanner implements AutoCloseable {
   /** A delimiter or a quote that no byte equals. */

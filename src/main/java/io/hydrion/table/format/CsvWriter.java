@@ -1,10 +1,10 @@
 package io.hydrion.table.format;
 
-import java.io.BufferedOutputStream;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
 import io.hydrion.util.Bytes;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 

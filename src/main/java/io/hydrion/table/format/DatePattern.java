@@ -1,13 +1,14 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Times;
+import io.hydrion.table.data.Type;
 import java.time.LocalDate;
 import java.time.Month;
 import java.time.Year;
 import java.util.List;
 import java.util.stream.Stream;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Times;
+
 /** A way to write dates, in the notation of strftime. A time of day may always follow. */
 final class DatePattern {
   /** What {@link #parse} returns for a text of another form. */
@@ -19,8 +20,17 @@ final class DatePattern {
   static final List<DatePattern> COMMON =
       Stream.of(
               "%Y-%m-%d",
-              "%Y/%m/%d", "%d/%m/%Y", "%m/%d/%Y", "%d.%m.%Y", "%m.%d.%Y", "%d-%m-%Y", "%m-%d-%Y",
-              "%b %d %Y", "%b %d, %Y", "%d %b %Y", "%d-%b-%Y")
+              "%Y/%m/%d",
+              "%d/%m/%Y",
+              "%m/%d/%Y",
+              "%d.%m.%Y",
+              "%m.%d.%Y",
+              "%d-%m-%Y",
+              "%m-%d-%Y",
+              "%b %d %Y",
+              "%b %d, %Y",
+              "%d %b %Y",
+              "%d-%b-%Y")
           .map(DatePattern::new)
           .toList();
 
@@ -35,7 +45,8 @@ final class DatePattern {
         || !pattern.matches("(%[YymdbBHIMSpz]|[ -$&-~])*")
         || !pattern.matches(".*%[Yy].*")) {
       throw TableException.invalid(
-          "a date format has a year, and is made of %%Y %%y %%m %%b %%B %%d %%H %%I %%M %%S %%p %%z");
+          "a date format has a year, and is made of %%Y %%y %%m %%b %%B %%d %%H %%I %%M %%S %%p"
+              + " %%z");
     }
     this.pattern = pattern;
   }

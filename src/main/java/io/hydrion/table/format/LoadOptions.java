@@ -1,13 +1,14 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.Column;
+import io.hydrion.table.Schema;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.HashMap;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.table.Schema;
-import io.hydrion.table.Column;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.TableException;
+
 /**
  * What a user says about a file. What is null or empty is inferred.
  *

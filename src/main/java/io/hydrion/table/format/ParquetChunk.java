@@ -1,23 +1,8 @@
 package io.hydrion.table.format;
 
-import dev.hardwood.internal.encoding.simd.VectorSupport;
-import java.util.logging.Level;
-import java.util.logging.Logger;
-import java.io.IOException;
-import java.io.EOFException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.util.Arrays;
-import java.util.Objects;
-import java.util.zip.CRC32;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
-import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.data.TableException;
 import dev.hardwood.internal.encoding.DeltaBinaryPackedDecoder;
 import dev.hardwood.internal.encoding.RleBitPackingHybridDecoder;
+import dev.hardwood.internal.encoding.simd.VectorSupport;
 import dev.hardwood.internal.metadata.DataPageHeaderV2;
 import dev.hardwood.internal.metadata.PageHeader;
 import dev.hardwood.internal.thrift.PageHeaderReader;
@@ -25,6 +10,21 @@ import dev.hardwood.metadata.ColumnChunk;
 import dev.hardwood.metadata.CompressionCodec;
 import dev.hardwood.metadata.Encoding;
 import dev.hardwood.metadata.PhysicalType;
+import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import java.util.zip.CRC32;
+import org.jspecify.annotations.Nullable;
 
 /** Reads one column of a Parquet row group, a page at a time. */
 final class ParquetChunk implements RowAssembler.Values {
@@ -145,7 +145,8 @@ final class ParquetChunk implements RowAssembler.Values {
         page.position(of.repetitionLevelsByteLength());
         int count = startPage(of.numValues(), take(page, of.definitionLevelsByteLength()));
         boolean isCompressed = of.isCompressed() && page.hasRemaining();
-        decode(of.encoding(), isCompressed ? decompress(page, size - page.position()) : page, count);
+        decode(
+            of.encoding(), isCompressed ? decompress(page, size - page.position()) : page, count);
       }
       case INDEX_PAGE -> {}
     }
@@ -220,7 +221,8 @@ final class ParquetChunk implements RowAssembler.Values {
           case DELTA_LENGTH_BYTE_ARRAY -> strings(null, data, count, to);
           case DELTA_BYTE_ARRAY -> strings(deltas(data, count), data, count, to);
           case BYTE_STREAM_SPLIT -> plain(interleave(data, count), count, pageMemory);
-          default -> throw TableException.invalid("Parquet's encoding %s is not supported", encoding);
+          default ->
+              throw TableException.invalid("Parquet's encoding %s is not supported", encoding);
         };
   }
 

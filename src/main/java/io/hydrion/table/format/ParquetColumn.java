@@ -1,18 +1,18 @@
 package io.hydrion.table.format;
 
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.math.BigInteger;
-import java.util.UUID;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
-import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Times;
 import dev.hardwood.metadata.LogicalType;
 import dev.hardwood.metadata.PhysicalType;
 import dev.hardwood.schema.ColumnSchema;
+import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Times;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import io.hydrion.util.Bytes;
+import java.math.BigInteger;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.UUID;
 
 /** A column of a Parquet file: its physical type, and how its values become those of a table. */
 final class ParquetColumn {

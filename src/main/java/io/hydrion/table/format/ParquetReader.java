@@ -1,15 +1,5 @@
 package io.hydrion.table.format;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.util.List;
-import java.util.Objects;
-import java.util.function.Consumer;
-import java.util.stream.IntStream;
-import io.hydrion.table.Rows;
-import io.hydrion.table.Schema;
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.data.TableException;
 import dev.hardwood.internal.EncryptedParquetException;
 import dev.hardwood.internal.thrift.FileMetaDataReader;
 import dev.hardwood.metadata.FileMetaData;
@@ -17,6 +7,16 @@ import dev.hardwood.metadata.RepetitionType;
 import dev.hardwood.metadata.RowGroup;
 import dev.hardwood.metadata.SchemaElement;
 import dev.hardwood.schema.FileSchema;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Reads Apache Parquet files with flat columns. Hardwood parses the metadata and decodes the
@@ -128,7 +128,9 @@ final class ParquetReader implements TableFile {
   private List<ParquetChunk> chunks(RowGroup group, int size, MemoryTracker pages) {
     return IntStream.range(0, columns.size())
         .mapToObj(
-            i -> new ParquetChunk(source, columns.get(i), group.columns().get(i), size, pages, check))
+            i ->
+                new ParquetChunk(
+                    source, columns.get(i), group.columns().get(i), size, pages, check))
         .toList();
   }
 }

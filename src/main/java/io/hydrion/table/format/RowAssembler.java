@@ -1,20 +1,21 @@
 package io.hydrion.table.format;
 
-import java.util.List;
-import java.util.BitSet;
-import java.util.function.Consumer;
-import io.hydrion.table.Rows;
-import io.hydrion.table.RowGroup;
-import io.hydrion.table.Schema;
 import io.hydrion.table.Column;
-import io.hydrion.table.encoding.OpenSegment;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Consumer;
+
 /** Makes row groups of a table from the typed columns of a file. */
 final class RowAssembler implements AutoCloseable {
   /** Reads ranges of one column's rows, in their order. */

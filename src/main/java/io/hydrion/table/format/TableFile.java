@@ -1,11 +1,12 @@
 package io.hydrion.table.format;
 
-import java.util.function.Consumer;
-import io.hydrion.util.DeferredJars;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
+import io.hydrion.util.DeferredJars;
+import java.util.function.Consumer;
+
 /** A file with the rows of a table. All methods throw {@link TableException} for a wrong one. */
 public interface TableFile {
   /** The columns as the file declares them, or as all its values suggest. */

@@ -1,10 +1,10 @@
 package io.hydrion.table.format;
 
-import java.io.IOException;
-import java.io.EOFException;
-import java.nio.ByteBuffer;
-import io.hydrion.table.data.MemoryTracker;
 import dev.hardwood.internal.thrift.ThriftCompactReader;
+import io.hydrion.table.data.MemoryTracker;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 
 /** Reads Parquet's metadata with bounds on lengths, nesting and memory. */
 final class ThriftReader extends ThriftCompactReader {

@@ -1,16 +1,16 @@
 package io.hydrion.table.service;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.LinkedHashMap;
-import java.util.Arrays;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.format.LoadOptions;
-import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.execution.Request;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The arguments of a TABLE.LOAD with a file. Options may stand before the data, where {@code
@@ -65,7 +65,8 @@ record LoadArguments(int data, boolean replaces, LoadOptions options) {
     return new LoadArguments(
         data,
         replaces,
-        new LoadOptions(format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
+        new LoadOptions(
+            format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
   }
 
   private static LoadOptions.Format format(Request request, int at) {

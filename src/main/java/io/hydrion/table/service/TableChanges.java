@@ -1,8 +1,5 @@
 package io.hydrion.table.service;
 
-import io.hydrion.table.format.ByteSource;
-import io.hydrion.table.format.TableFile;
-import io.hydrion.table.format.LoadOptions;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -25,6 +22,9 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.ExpressionParser;
 import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.format.ByteSource;
+import io.hydrion.table.format.LoadOptions;
+import io.hydrion.table.format.TableFile;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.table.format.TableLog.Definition;
 import io.hydrion.table.format.TableLog.Part;

@@ -1,6 +1,5 @@
 package io.hydrion.table.service;
 
-import io.hydrion.table.format.CsvWriter;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.table.cpu.Query;
@@ -10,6 +9,7 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.format.ArrowWriter;
+import io.hydrion.table.format.CsvWriter;
 import io.hydrion.table.plan.Field;
 import io.hydrion.util.Bytes;
 import java.io.IOException;

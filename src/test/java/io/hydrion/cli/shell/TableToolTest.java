@@ -1,23 +1,23 @@
 package io.hydrion.cli.shell;
 
-import org.jspecify.annotations.Nullable;
-import io.hydrion.LocalDeployment;
-import io.hydrion.testing.CommandTest;
-import java.io.IOException;
-import java.io.PrintStream;
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.stream.Stream;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.config.Config;
 import io.hydrion.Hydrion;
+import io.hydrion.LocalDeployment;
 import io.hydrion.cli.TableTool;
+import io.hydrion.config.Config;
+import io.hydrion.testing.CommandTest;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -28,7 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class TableToolTest {
   /** More than one piece, window and row group, with line ends in quotes. */
-  private static final String LARGE = "n,note\n" + "1,\"a \"\"long\"\"\nnote, really\"\n".repeat(70_000);
+  private static final String LARGE =
+      "n,note\n" + "1,\"a \"\"long\"\"\nnote, really\"\n".repeat(70_000);
 
   @TempDir Path directory;
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -50,7 +51,8 @@ class TableToolTest {
 
   private int load(String content, String... options) throws IOException {
     Path file = Files.writeString(directory.resolve("t.csv"), content);
-    return runTool(server.port(), "", Stream.concat(Stream.of(file.toString()), Stream.of(options)).toList());
+    return runTool(
+        server.port(), "", Stream.concat(Stream.of(file.toString()), Stream.of(options)).toList());
   }
 
   private int runTool(int port, String input, List<String> arguments) {
@@ -68,7 +70,10 @@ class TableToolTest {
         };
     List<String> all = new ArrayList<>(List.of("load", "-p", "" + port));
     all.addAll(arguments);
-    return new TableTool(new PrintStream(out, true, UTF_8), progress, new ByteArrayInputStream(input.getBytes(UTF_8)))
+    return new TableTool(
+            new PrintStream(out, true, UTF_8),
+            progress,
+            new ByteArrayInputStream(input.getBytes(UTF_8)))
         .run(all);
   }
 
@@ -97,7 +102,8 @@ class TableToolTest {
 
   @Test
   void standardInput_isLoadedWithOptions() {
-    List<String> arguments = List.of("-", "t", "--no-header", "--type", "column1=F64", "--null", "x");
+    List<String> arguments =
+        List.of("-", "t", "--no-header", "--type", "column1=F64", "--null", "x");
     assertThat(runTool(server.port(), "1\tx\n", arguments)).isZero();
     assertThat(table()).isEqualTo("column1,column2\n1.0,\n");
   }
@@ -121,7 +127,8 @@ class TableToolTest {
     assertThat(load("n,note\n5,old\n")).isZero();
     for (String mode : List.of("--append", "--replace")) {
       assertThat(load(LARGE + "x,y\n", mode)).isOne();
-      assertThat(err.toString(UTF_8)).endsWith("line 140002, column 1 (n): 'x' is not a valid I64\n");
+      assertThat(err.toString(UTF_8))
+          .endsWith("line 140002, column 1 (n): 'x' is not a valid I64\n");
       assertThat(table()).isEqualTo("n,note\n5,old\n");
       assertThat(keys()).isEqualTo(List.of("t"));
     }

@@ -1,14 +1,5 @@
 package io.hydrion.table.format;
 
-import org.junit.jupiter.params.provider.EnumSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.apache.arrow.vector.ipc.message.IpcOption;
-import org.apache.arrow.vector.ipc.ArrowFileWriter;
-import org.apache.arrow.vector.compression.CompressionUtil.CodecType;
-import org.apache.arrow.vector.compression.NoCompressionCodec;
-import org.apache.arrow.vector.compression.CompressionCodec;
-import org.apache.arrow.memory.ArrowBuf;
-import java.util.Arrays;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,7 +11,6 @@ import io.hydrion.table.Table;
 import io.hydrion.table.TableTest;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
-import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.plan.Plan.Scan;
@@ -30,8 +20,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.apache.arrow.memory.ArrowBuf;
 import org.apache.arrow.memory.BufferAllocator;
 import org.apache.arrow.memory.RootAllocator;
 import org.apache.arrow.vector.BigIntVector;
@@ -43,19 +35,26 @@ import org.apache.arrow.vector.UInt4Vector;
 import org.apache.arrow.vector.VarCharVector;
 import org.apache.arrow.vector.VectorSchemaRoot;
 import org.apache.arrow.vector.ViewVarCharVector;
+import org.apache.arrow.vector.compression.CompressionCodec;
+import org.apache.arrow.vector.compression.CompressionUtil.CodecType;
+import org.apache.arrow.vector.compression.NoCompressionCodec;
 import org.apache.arrow.vector.dictionary.Dictionary;
 import org.apache.arrow.vector.dictionary.DictionaryEncoder;
 import org.apache.arrow.vector.dictionary.DictionaryProvider.MapDictionaryProvider;
+import org.apache.arrow.vector.ipc.ArrowFileWriter;
 import org.apache.arrow.vector.ipc.ArrowStreamReader;
 import org.apache.arrow.vector.ipc.ArrowStreamWriter;
 import org.apache.arrow.vector.ipc.WriteChannel;
 import org.apache.arrow.vector.ipc.message.ArrowFieldNode;
 import org.apache.arrow.vector.ipc.message.ArrowRecordBatch;
+import org.apache.arrow.vector.ipc.message.IpcOption;
 import org.apache.arrow.vector.ipc.message.MessageSerializer;
 import org.apache.arrow.vector.types.pojo.ArrowType;
 import org.apache.arrow.vector.types.pojo.DictionaryEncoding;
 import org.apache.arrow.vector.types.pojo.Field;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Streams as Arrow's own library reads and writes them. */
 class ArrowTest {
@@ -66,8 +65,7 @@ class ArrowTest {
   }
 
   private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
-    return TableTest.all(
-        schema, to -> TestFiles.open(stream).read(schema, to));
+    return TableTest.all(schema, to -> TestFiles.open(stream).read(schema, to));
   }
 
   static Table random(long seed, int rows) {
@@ -193,7 +191,13 @@ class ArrowTest {
       in.loadNextBatch();
       try (ArrowFileWriter writer =
           new ArrowFileWriter(
-              in.getVectorSchemaRoot(), in, Channels.newChannel(out), null, IpcOption.DEFAULT, new Codecs(), type)) {
+              in.getVectorSchemaRoot(),
+              in,
+              Channels.newChannel(out),
+              null,
+              IpcOption.DEFAULT,
+              new Codecs(),
+              type)) {
         writer.writeBatch();
         writer.writeBatch();
       }
@@ -219,7 +223,8 @@ class ArrowTest {
           plain.getBytes(0, bytes);
           plain.close();
           boolean isKept = bytes.length == 1; // as writers do where nothing is gained
-          byte[] packed = isKept ? bytes : (type == CodecType.ZSTD ? Codec.ZSTD : Codec.LZ4).encode(bytes);
+          byte[] packed =
+              isKept ? bytes : (type == CodecType.ZSTD ? Codec.ZSTD : Codec.LZ4).encode(bytes);
           ArrowBuf buffer = allocator.buffer(Long.BYTES + (long) packed.length);
           buffer.writeLong(isKept ? -1 : bytes.length);
           buffer.writeBytes(packed);
@@ -245,7 +250,8 @@ class ArrowTest {
     byte[] file = fileOfArrow(codec);
     Schema schema = TestFiles.open(file).schema();
     List<List<Object>> rows = read(streamOfArrow(), schema);
-    assertThat(read(file, schema)).containsExactly(rows.get(0), rows.get(1), rows.get(0), rows.get(1));
+    assertThat(read(file, schema))
+        .containsExactly(rows.get(0), rows.get(1), rows.get(0), rows.get(1));
     assertThatThrownBy(() -> read(Arrays.copyOf(file, file.length - 1), schema))
         .hasMessage("the Arrow file ends too early");
   }
@@ -286,8 +292,7 @@ class ArrowTest {
     }
     byte[] stream = out.toByteArray();
     Schema schema = TestFiles.open(stream).schema();
-    assertThatThrownBy(
-            () -> TestFiles.open(stream).read(schema, rows -> {}))
+    assertThatThrownBy(() -> TestFiles.open(stream).read(schema, rows -> {}))
         .hasMessageContaining("rows without values");
   }
 

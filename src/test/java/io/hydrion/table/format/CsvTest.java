@@ -1,12 +1,9 @@
 package io.hydrion.table.format;
 
-import org.jspecify.annotations.Nullable;
-import io.hydrion.table.Column;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.table.Column;
 import io.hydrion.table.RandomTables;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
@@ -14,7 +11,6 @@ import io.hydrion.table.Table;
 import io.hydrion.table.TableTest;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
-import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
@@ -23,15 +19,17 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class CsvTest {
   private static final Schema SCHEMA =
       Schema.builder().nullable("a", Type.I32).nullable("b", Type.TEXT).build();
 
   private static List<List<Object>> read(String csv) {
-    return TableTest.all(
-        SCHEMA, to -> TestFiles.open(Bytes.utf8(csv)).read(SCHEMA, to));
+    return TableTest.all(SCHEMA, to -> TestFiles.open(Bytes.utf8(csv)).read(SCHEMA, to));
   }
 
   private static List<Object> row(Object... values) {
@@ -51,8 +49,10 @@ class CsvTest {
 
   @Test
   void read_tellsTheLineOfAnError() {
-    assertThatThrownBy(() -> read("a,b\n1,x\nz,y\n")).hasMessage("line 3, column 1 (a): 'z' is not a valid I32");
-    assertThatThrownBy(() -> read("a,b\n1\n")).hasMessage("line 2, column 2: the first line has 2 fields, and this one 1");
+    assertThatThrownBy(() -> read("a,b\n1,x\nz,y\n"))
+        .hasMessage("line 3, column 1 (a): 'z' is not a valid I32");
+    assertThatThrownBy(() -> read("a,b\n1\n"))
+        .hasMessage("line 2, column 2: the first line has 2 fields, and this one 1");
     assertThatThrownBy(() -> read("a,b\n1,2,3\n")).hasMessageContaining("line 2, column 3");
     assertThatThrownBy(() -> read("a,b\n1,\"2\n")).hasMessageContaining("not closed");
     assertThatThrownBy(() -> read("a,c\n")).hasMessage("there is no column 'c'");
@@ -125,7 +125,9 @@ class CsvTest {
   @Test
   void inferredType_followsTheLastRowToo() {
     TableFile file = TestFiles.open(Bytes.utf8("a,b\n" + "1,1\n".repeat(100_000) + "1.5,x\n"));
-    assertThat(file.schema().columns()).extracting(Column::type).containsExactly(Type.F64, Type.TEXT);
+    assertThat(file.schema().columns())
+        .extracting(Column::type)
+        .containsExactly(Type.F64, Type.TEXT);
     assertThat(TestFiles.open(Bytes.of("a\nM\u00fcller\n")).schema().column("a").type())
         .isEqualTo(Type.BYTES);
   }
@@ -165,9 +167,7 @@ class CsvTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     CsvWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
     Schema all = table.schema();
-    assertThat(
-            TableTest.all(
-                all, to -> TestFiles.open(out.toByteArray()).read(all, to)))
+    assertThat(TableTest.all(all, to -> TestFiles.open(out.toByteArray()).read(all, to)))
         .as("seed %d", seed)
         .isEqualTo(TableTest.all(table));
   }

@@ -58,7 +58,9 @@ class LoadFuzzTest {
   }
 
   static Stream<byte[]> parquetSeeds() throws Exception {
-    return Stream.of(ParquetTest.write(ParquetTest.ALL_TYPES + " FROM range(20) t(i)", "COMPRESSION uncompressed"));
+    return Stream.of(
+        ParquetTest.write(
+            ParquetTest.ALL_TYPES + " FROM range(20) t(i)", "COMPRESSION uncompressed"));
   }
 
   @MethodSource("parquetSeeds")

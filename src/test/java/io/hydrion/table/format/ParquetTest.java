@@ -1,27 +1,26 @@
 package io.hydrion.table.format;
 
-import java.io.IOException;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.Arrays;
-import java.util.UUID;
-import io.hydrion.util.Bytes;
-import io.hydrion.table.Rows;
-import io.hydrion.table.Schema;
-import io.hydrion.table.Column;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.TableException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.table.Column;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
 import io.hydrion.table.cpu.Query;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -74,7 +73,8 @@ class ParquetTest {
         .hasToString(
             "[BOOL, I32, I64, I64, F32, F64, DECIMAL(9,2), DECIMAL(18,3), DATE, TIMESTAMP,"
                 + " TIMESTAMP, TEXT, TEXT, TEXT, I32]");
-    assertThat(TestFiles.csv(file)).isEqualTo(new String(write(query, "FORMAT csv"), StandardCharsets.UTF_8));
+    assertThat(TestFiles.csv(file))
+        .isEqualTo(new String(write(query, "FORMAT csv"), StandardCharsets.UTF_8));
   }
 
   @ParameterizedTest

@@ -1,13 +1,13 @@
 package io.hydrion.table.format;
 
-import java.io.IOException;
-import java.io.ByteArrayOutputStream;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
 import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.plan.Plan.Scan;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /** Opens files as TABLE.LOAD does without options. */
 public final class TestFiles {

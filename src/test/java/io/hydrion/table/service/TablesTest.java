@@ -398,7 +398,12 @@ class TablesTest extends CommandTest {
         .isEqualTo("column1,column2,column3,column4\n" + "1.0,2024-02-01,,\"a;b\"\n".repeat(2));
     check(
         "-ERR the table exists, and its column 'column1' is not of type TEXT",
-        "TABLE.LOAD", "t", file, "TYPE", "column1", "TEXT");
+        "TABLE.LOAD",
+        "t",
+        file,
+        "TYPE",
+        "column1",
+        "TEXT");
     check("-ERR syntax error", "TABLE.LOAD", "t", file, "DELIMITER");
     check("-ERR syntax error", "TABLE.LOAD", "t", file, file);
   }
@@ -407,10 +412,17 @@ class TablesTest extends CommandTest {
   void load_thatFails_changesNothing() {
     check(
         "-ERR the data are one word: pass the content of a file, not its name",
-        "TABLE.LOAD", "t", "sales.csv");
+        "TABLE.LOAD",
+        "t",
+        "sales.csv");
     check(
         "-ERR line 3, column 1 (n): 'x' is not a valid I32",
-        "TABLE.LOAD", "t", "n\n1\nx\n", "TYPE", "n", "I32");
+        "TABLE.LOAD",
+        "t",
+        "n\n1\nx\n",
+        "TYPE",
+        "n",
+        "I32");
     check(0L, "EXISTS", "t");
     createSales();
     String before = csvOf("sales");
@@ -419,7 +431,9 @@ class TablesTest extends CommandTest {
         "TABLE.LOAD", "sales", "id,city,day\n7,Bern,01/02/2024\n", "REPLACE");
     check(
         "-ERR line 3, column 2 (city): the column can't be NULL",
-        "TABLE.LOAD", "sales", "id,city,day\n7,Bern,13/02/2024\n8,,14/02/2024\n");
+        "TABLE.LOAD",
+        "sales",
+        "id,city,day\n7,Bern,13/02/2024\n8,,14/02/2024\n");
     assertThat(csvOf("sales")).isEqualTo(before);
   }
 

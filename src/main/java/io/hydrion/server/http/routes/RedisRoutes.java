@@ -1,8 +1,5 @@
 package io.hydrion.server.http.routes;
 
-import io.vertx.core.internal.buffer.BufferInternal;
-import io.netty.buffer.Unpooled;
-import io.hydrion.util.Bytes;
 import static io.hydrion.server.http.routes.RefusedCommands.NOT_ONE_REPLY_EACH;
 
 import io.hydrion.server.http.Exchange;
@@ -10,8 +7,11 @@ import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
