@@ -23,6 +23,10 @@ enum Compression {
 
   static final int BYTES_MAX = 1 << 30;
 
+  /** A block is copied several times. No keys are evicted for one that could never be loaded. */
+  private static final long DECOMPRESSED_MAX =
+      Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / 8);
+
   /** The formats cannot compress more than this. */
   private static final long SNAPPY_RATIO_MAX = 22;
 
@@ -30,8 +34,9 @@ enum Compression {
 
   /** Decompresses a block, which must have the announced size. The caller releases the memory. */
   byte[] decompress(ByteBuffer block, long size, MemoryTracker memory, Runnable check) {
-    if (size < 0 || size > BYTES_MAX) {
-      throw TableException.format("a compressed block announces %d bytes; 1 GiB is the most", size);
+    if (size < 0 || size > DECOMPRESSED_MAX) {
+      throw TableException.format(
+          "a compressed block announces %d bytes; this heap allows %d", size, DECOMPRESSED_MAX);
     }
     MemoryTracker passing = MemoryTracker.of(memory);
     byte[] bytes;
