@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +95,7 @@ public final class TableUpload {
     try {
       file.read(schema, batch -> send(batch, key));
     } catch (UncheckedIOException e) {
-      String reason = String.valueOf(e.getCause().getMessage());
+      String reason = Objects.requireNonNull(e.getCause()).getMessage();
       String doubt = session.isConnected() ? "" : ", and perhaps those of the last command";
       throw new IOException(reason + "\nthe first " + rows + " rows were appended" + doubt, e);
     }

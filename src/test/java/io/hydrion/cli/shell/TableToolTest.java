@@ -161,6 +161,14 @@ class TableToolTest {
   }
 
   @Test
+  void unfinishedTable_expires() throws IOException {
+    List<Object> seconds = new ArrayList<>();
+    halfWay = () -> seconds.add(run("TTL", String.valueOf(run("RANDOMKEY"))));
+    assertThat(load(LARGE)).isZero();
+    assertThat(seconds).isNotEmpty().doesNotContain(-1L, -2L);
+  }
+
+  @Test
   void keyThatAppearsMeanwhile_isKept() throws IOException {
     halfWay = () -> run("SET", "t", "mine");
     assertThat(load(LARGE)).isOne();
