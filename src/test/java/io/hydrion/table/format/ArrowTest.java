@@ -11,7 +11,6 @@ import io.hydrion.table.Table;
 import io.hydrion.table.TableTest;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
-import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.plan.Plan.Scan;
@@ -21,8 +20,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.apache.arrow.memory.ArrowBuf;
 import org.apache.arrow.memory.BufferAllocator;
 import org.apache.arrow.memory.RootAllocator;
 import org.apache.arrow.vector.BigIntVector;
@@ -34,19 +35,26 @@ import org.apache.arrow.vector.UInt4Vector;
 import org.apache.arrow.vector.VarCharVector;
 import org.apache.arrow.vector.VectorSchemaRoot;
 import org.apache.arrow.vector.ViewVarCharVector;
+import org.apache.arrow.vector.compression.CompressionCodec;
+import org.apache.arrow.vector.compression.CompressionUtil.CodecType;
+import org.apache.arrow.vector.compression.NoCompressionCodec;
 import org.apache.arrow.vector.dictionary.Dictionary;
 import org.apache.arrow.vector.dictionary.DictionaryEncoder;
 import org.apache.arrow.vector.dictionary.DictionaryProvider.MapDictionaryProvider;
+import org.apache.arrow.vector.ipc.ArrowFileWriter;
 import org.apache.arrow.vector.ipc.ArrowStreamReader;
 import org.apache.arrow.vector.ipc.ArrowStreamWriter;
 import org.apache.arrow.vector.ipc.WriteChannel;
 import org.apache.arrow.vector.ipc.message.ArrowFieldNode;
 import org.apache.arrow.vector.ipc.message.ArrowRecordBatch;
+import org.apache.arrow.vector.ipc.message.IpcOption;
 import org.apache.arrow.vector.ipc.message.MessageSerializer;
 import org.apache.arrow.vector.types.pojo.ArrowType;
 import org.apache.arrow.vector.types.pojo.DictionaryEncoding;
 import org.apache.arrow.vector.types.pojo.Field;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Streams as Arrow's own library reads and writes them. */
 class ArrowTest {
@@ -57,8 +65,7 @@ class ArrowTest {
   }
 
   private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
-    return TableTest.all(
-        schema, to -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), to));
+    return TableTest.all(schema, to -> TestFiles.open(stream).read(schema, to));
   }
 
   static Table random(long seed, int rows) {
@@ -81,7 +88,7 @@ class ArrowTest {
           .isEqualTo(TableTest.all(table));
     }
     Table table = random(seed, 5);
-    Schema seen = ArrowReader.readSchema(write(table));
+    Schema seen = TestFiles.open(write(table)).schema();
     assertThat(seen).isEqualTo(table.schema());
   }
 
@@ -169,10 +176,84 @@ class ArrowTest {
   @Test
   void streamOfArrow_isRead() throws IOException {
     byte[] stream = streamOfArrow();
-    List<List<Object>> rows = read(stream, ArrowReader.readSchema(stream));
+    List<List<Object>> rows = read(stream, TestFiles.open(stream).schema());
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
+  }
+
+  /** Two batches, each with a dictionary's codes and with texts. */
+  private static byte[] fileOfArrow(CodecType type) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowStreamReader in =
+            new ArrowStreamReader(new ByteArrayInputStream(streamOfArrow()), allocator)) {
+      in.loadNextBatch();
+      try (ArrowFileWriter writer =
+          new ArrowFileWriter(
+              in.getVectorSchemaRoot(),
+              in,
+              Channels.newChannel(out),
+              null,
+              IpcOption.DEFAULT,
+              new Codecs(),
+              type)) {
+        writer.writeBatch();
+        writer.writeBatch();
+      }
+    }
+    return out.toByteArray();
+  }
+
+  private static final class Codecs implements CompressionCodec.Factory {
+    @Override
+    public CompressionCodec createCodec(CodecType type, int level) {
+      return createCodec(type);
+    }
+
+    @Override
+    public CompressionCodec createCodec(CodecType type) {
+      if (type == CodecType.NO_COMPRESSION) {
+        return NoCompressionCodec.INSTANCE;
+      }
+      return new CompressionCodec() {
+        @Override
+        public ArrowBuf compress(BufferAllocator allocator, ArrowBuf plain) {
+          byte[] bytes = new byte[(int) plain.writerIndex()];
+          plain.getBytes(0, bytes);
+          plain.close();
+          boolean isKept = bytes.length == 1; // as writers do where nothing is gained
+          byte[] packed =
+              isKept ? bytes : (type == CodecType.ZSTD ? Codec.ZSTD : Codec.LZ4).encode(bytes);
+          ArrowBuf buffer = allocator.buffer(Long.BYTES + (long) packed.length);
+          buffer.writeLong(isKept ? -1 : bytes.length);
+          buffer.writeBytes(packed);
+          return buffer;
+        }
+
+        @Override
+        public ArrowBuf decompress(BufferAllocator allocator, ArrowBuf packed) {
+          throw new AssertionError();
+        }
+
+        @Override
+        public CodecType getCodecType() {
+          return type;
+        }
+      };
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void fileOfArrow_isRead(CodecType codec) throws IOException {
+    byte[] file = fileOfArrow(codec);
+    Schema schema = TestFiles.open(file).schema();
+    List<List<Object>> rows = read(streamOfArrow(), schema);
+    assertThat(read(file, schema))
+        .containsExactly(rows.get(0), rows.get(1), rows.get(0), rows.get(1));
+    assertThatThrownBy(() -> read(Arrays.copyOf(file, file.length - 1), schema))
+        .hasMessage("the Arrow file ends too early");
   }
 
   @Test
@@ -210,9 +291,8 @@ class ArrowTest {
       MessageSerializer.serialize(to, batch);
     }
     byte[] stream = out.toByteArray();
-    Schema schema = ArrowReader.readSchema(stream);
-    assertThatThrownBy(
-            () -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), rows -> {}))
+    Schema schema = TestFiles.open(stream).schema();
+    assertThatThrownBy(() -> TestFiles.open(stream).read(schema, rows -> {}))
         .hasMessageContaining("rows without values");
   }
 
@@ -220,15 +300,15 @@ class ArrowTest {
   void damagedStream_isRefusedOrHarmless() throws IOException {
     long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
     Random random = new Random(seed);
-    Table table = random(seed, 40);
-    byte[] whole = write(table);
-    for (int i = 0; i < 3000; i++) {
+    List<byte[]> wholes = List.of(write(random(seed, 40)), fileOfArrow(CodecType.ZSTD));
+    for (int i = 0; i < 4000; i++) {
+      byte[] whole = wholes.get(i % 2);
       byte[] bytes = whole.clone();
       for (int flips = random.nextInt(3); flips >= 0; flips--) {
         bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
       }
       try {
-        read(bytes, table.schema());
+        read(bytes, TestFiles.open(whole).schema());
       } catch (TableException refused) {
         assertThat(refused.reason()).isNotEqualTo(TableException.Reason.MEMORY);
       } catch (RuntimeException | OutOfMemoryError e) {
@@ -253,7 +333,7 @@ class ArrowTest {
     }
     table = table.with(rows);
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
-    ArrowReader.read(write(table), schema, MemoryTracker.unlimited(), insertion::add);
+    TestFiles.open(write(table)).read(schema, insertion::add);
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = insertion.finish();
 
