@@ -1,7 +1,13 @@
 package io.hydrion.commandspec;
 
+import io.hydrion.util.Bytes;
+import java.util.List;
+
 /** Key finders for rows whose key specs do not say all. */
 public final class KeyFinders {
+  private static final List<String> SQL_CHANGES =
+      List.of("insert", "update", "delete", "create", "drop");
+
   private KeyFinders() {}
 
   /**
@@ -62,6 +68,51 @@ public final class KeyFinders {
       to.key(into + 1, "OW UPDATE");
     }
     return into > 0;
+  }
+
+  /** As {@link #into}, for TABLE.SQL, whose statement may change the first key. */
+  public static boolean sql(Arguments arguments, KeyFinder.Keys to) {
+    boolean changes = !sqlChange(arguments).isEmpty();
+    return into(arguments, (i, flags) -> to.key(i, changes && i == 2 ? "RW ACCESS UPDATE" : flags));
+  }
+
+  /** The first word of the statement of a TABLE.SQL if that changes a table; otherwise empty. */
+  public static String sqlChange(Arguments arguments) {
+    int statement = intoAt(arguments);
+    if (statement == 0 || statement == arguments.argc()) {
+      return "";
+    }
+    byte[] a = arguments.bytes();
+    int at = arguments.offset(statement);
+    int end = at + arguments.length(statement);
+    for (int next; (next = afterBlank(a, at, end)) > at; ) {
+      at = next;
+    }
+    for (String word : SQL_CHANGES) {
+      if (Bytes.equalIgnoreCase(a, at, Math.min(word.length(), end - at), word)) {
+        return word;
+      }
+    }
+    return "";
+  }
+
+  /** The position after a blank or a comment of SQL; the same if there is none. */
+  private static int afterBlank(byte[] a, int from, int end) {
+    int at = from + 2;
+    if (at > end) {
+      return from;
+    } else if (a[from] == '/' && a[from + 1] == '*') {
+      while (at + 1 < end && !(a[at] == '*' && a[at + 1] == '/')) {
+        at++;
+      }
+      return Math.min(at + 2, end);
+    } else if (a[from] == a[from + 1] && (a[from] == '-' || a[from] == '/')) {
+      while (at < end && a[at] != '\n' && a[at] != '\r') {
+        at++;
+      }
+      return at;
+    }
+    return Character.isWhitespace(a[from]) ? from + 1 : from;
   }
 
   /** Whether a TABLE.QUERY writes its result into a key. */

@@ -23,6 +23,10 @@ public record Column(
     int added,
     @Nullable Object initial,
     List<Retyped> retyped) {
+  /** A column that any row group can read: the numbers of its rows. Its name is not UTF-8. */
+  public static final Column ROW_NUMBER =
+      new Column(-1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 1, null, List.of());
+
   /** The type that a column had before schema version {@code until}. */
   public record Retyped(int until, Type type) {}
 

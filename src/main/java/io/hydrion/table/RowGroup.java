@@ -44,9 +44,19 @@ public record RowGroup(
   public Vector read(Column column, int from, int n, Scratch scratch) {
     int at = find(column);
     if (at < 0) {
-      return initial(column, n, scratch);
+      return column.equals(Column.ROW_NUMBER)
+          ? numbers(from, n, scratch)
+          : initial(column, n, scratch);
     }
     return convert(column, version, segments.get(at).read(from, n, scratch), scratch);
+  }
+
+  private Vector numbers(int from, int n, Scratch scratch) {
+    long[] numbers = scratch.longs();
+    for (int i = 0; i < n; i++) {
+      numbers[i] = firstRow + from + i;
+    }
+    return Vector.ofLongs(Type.I64, n, numbers, null);
   }
 
   private static Vector initial(Column column, int n, Scratch scratch) {

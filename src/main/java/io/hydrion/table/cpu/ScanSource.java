@@ -7,7 +7,6 @@ import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Expression;
@@ -23,7 +22,7 @@ import java.util.List;
 /**
  * Scans the row groups of a table snapshot, skipping those whose minimum and maximum rule out the
  * filter. If the filter asks for values of an indexed column, only the rows that the index returns
- * are read. An extra column after the table's own holds each row's position in its group.
+ * are read. An extra column after the table's own holds each row's number.
  */
 final class ScanSource implements PipelineSource {
   private final List<Column> columns;
@@ -31,7 +30,7 @@ final class ScanSource implements PipelineSource {
 
   ScanSource(Scan scan) {
     TableSnapshot snapshot = snapshot(scan);
-    columns = snapshot.schema().columns();
+    columns = scan.schema().columns();
     for (RowGroup group : snapshot.groups()) {
       if (mayMatch(group, scan.filter())) {
         groups.add(group);
@@ -117,10 +116,8 @@ final class ScanSource implements PipelineSource {
           new Batch(n, columns.size() + 1, worker.scratch) {
             @Override
             protected Vector load(int column) {
-              if (column == columns.size()) {
-                return places(start, n, scratch());
-              }
-              return group.read(columns.get(column), start, n, scratch());
+              Column read = column == columns.size() ? Column.ROW_NUMBER : columns.get(column);
+              return group.read(read, start, n, scratch());
             }
           };
       if (group.live() == group.size()) {
@@ -160,17 +157,5 @@ final class ScanSource implements PipelineSource {
             return values.view();
           }
         });
-  }
-
-  private static Vector places(int from, int n, Scratch scratch) {
-    long[] places = scratch.longs();
-    for (int i = 0; i < n; i++) {
-      places[i] = (long) from + i;
-    }
-    return Vector.ofLongs(Type.I64, n, places, null);
-  }
-
-  RowGroup group(int morsel) {
-    return groups.get(morsel);
   }
 }

@@ -6,7 +6,6 @@ import io.hydrion.table.Table;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
 import io.hydrion.table.expression.Expression;
@@ -53,13 +52,9 @@ public final class TableUpdates {
     ScanSource source = new ScanSource(scan);
     QueryWorker worker = new QueryWorker(query);
     for (int morsel = 0; morsel < source.morsels(); morsel++) {
-      long firstRow = source.group(morsel).firstRow();
       Stage collect =
           batch -> {
-            Vector at = batch.column(schema.columns().size());
-            for (int i = 0; i < batch.size(); i++) {
-              deleted.append(firstRow + at.longs()[i]);
-            }
+            deleted.append(batch.column(schema.columns().size()));
             if (values != null) {
               copy(batch, changed, rows);
             }

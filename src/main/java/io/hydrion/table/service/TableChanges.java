@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 final class TableChanges {
   static final long MILLIS_MAX = 600_000;
 
-  private static final String EXISTS = "BUSYKEY Target key name already exists.";
+  static final String EXISTS = "BUSYKEY Target key name already exists.";
 
   /** A compaction is dropped if more rows than this have been inserted meanwhile. */
   private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
@@ -80,9 +80,14 @@ final class TableChanges {
     }
   }
 
+  /** The position of the key that a command changes; TABLE.SQL counts its keys first. */
+  private static int keyOf(Request request) {
+    return request.command().hasOneKey() ? 1 : 2;
+  }
+
   /** The table at the command's key. */
-  private static TableValue find(Request request) {
-    Entry entry = request.key(1);
+  static TableValue find(Request request) {
+    Entry entry = request.key(keyOf(request));
     if (!request.db().write(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
@@ -113,14 +118,14 @@ final class TableChanges {
     }
   }
 
-  private static void checkSize(Request request, long bytes) {
+  static void checkSize(Request request, long bytes) {
     if (bytes > MemoryCheck.valueBytesMax(request)) {
       throw new CommandError("OOM the table would not fit into maxmemory");
     }
   }
 
   /** Appends a part that only inserts rows. */
-  private static void insert(Request request, TableValue table, Part part, long rows) {
+  static void insert(Request request, TableValue table, Part part, long rows) {
     checkSize(request, table.version().memoryBytesWith(rows, part.bytes().length));
     append(request, table, part);
   }
@@ -136,8 +141,8 @@ final class TableChanges {
   private static TableValue append(Request request, TableValue table, Part part) {
     checkRoomToLog(request, part.bytes().length);
     TableValue next = table.with(part);
-    set(request, 1, next, true);
-    log(request, 1, "APPEND", part.bytes());
+    set(request, keyOf(request), next, true);
+    log(request, keyOf(request), "APPEND", part.bytes());
     return next;
   }
 
@@ -284,13 +289,25 @@ final class TableChanges {
 
   // ---- rows that are there
 
+  /** A change of the rows that a table has. */
+  interface Change {
+    /** Takes what it needs under the command's locks, and returns the work to do without them. */
+    Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query);
+  }
+
   /**
    * What to do with rows.
    *
    * @param condition which ones; null: all
    * @param values expressions for columns by their names; null: the rows are deleted
    */
-  private record Change(@Nullable String condition, @Nullable Map<String, String> values) {
+  private record Edit(@Nullable String condition, @Nullable Map<String, String> values)
+      implements Change {
+    @Override
+    public Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query) {
+      return () -> of(table.version(), query);
+    }
+
     TableUpdates.Change of(Table table, Query query) {
 
       Plan scan = new Plan.Scan("", table);
@@ -320,7 +337,7 @@ final class TableChanges {
     if (request.argc() != 4 || !request.is(2, "where")) {
       throw new CommandError(Errors.SYNTAX);
     }
-    Change change = new Change(TableArguments.text(request, 3), null);
+    Change change = new Edit(TableArguments.text(request, 3), null);
     change(request, change, true, tables.query(MILLIS_MAX));
   }
 
@@ -338,7 +355,7 @@ final class TableChanges {
     for (int i = 4; i < end; i += 2) {
       values.put(TableArguments.text(request, i), TableArguments.text(request, i + 1));
     }
-    Change change = new Change(all ? null : TableArguments.text(request, end + 1), values);
+    Change change = new Edit(all ? null : TableArguments.text(request, end + 1), values);
     change(request, change, true, tables.query(MILLIS_MAX));
   }
 
@@ -347,18 +364,19 @@ final class TableChanges {
    *
    * @param mayCompact whether a table that has become much larger than its rows is compacted first
    */
-  private void change(Request request, Change change, boolean mayCompact, Query query) {
+  void change(Request request, Change change, boolean mayCompact, Query query) {
     TableValue table = find(request);
     if (mayCompact && table.version().isLoose()) {
       compact(request, table, query, (again, to) -> change(again, change, false, query));
       return;
     }
+    Supplier<TableUpdates.Change> work = change.prepare(request, table, query);
     TableAccess.await(
         tables,
         request,
         query,
         () -> {
-          TableUpdates.Change rows = change.of(table.version(), query);
+          TableUpdates.Change rows = work.get();
           return new Changed(
               table.decode(TableLog.change(rows.deleted(), rows.inserted())),
               rows.deleted().length);
@@ -404,7 +422,7 @@ final class TableChanges {
               && now.version().nextRow() - old.nextRow() <= MOVED_ROWS_MAX) {
             ifRoom(() -> withRowsSince(built.get(), now.version(), old.nextRow(), query))
                 .filter(all -> hasRoomToLog(again, all.loggedBytes()))
-                .ifPresent(all -> store(again, 1, all, true));
+                .ifPresent(all -> store(again, keyOf(again), all, true));
             query.memory().releaseAll();
           }
           then.handle(again, to);

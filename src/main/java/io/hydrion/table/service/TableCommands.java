@@ -5,6 +5,7 @@ import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.table.service.TableAccess.refusing;
 
+import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.config.Directives;
@@ -201,8 +202,10 @@ public final class TableCommands {
         querying("TABLE.SQL", -4, SQL)
             .event("table.sql")
             .complexity("by its statement")
-            .summary("Computes rows from those of tables, as a query in SQL says.")
-            .run(refusing((request, out) -> query(request, out, TableStages::parseSql))),
+            .summary("Queries or changes tables, as a statement in SQL says.")
+            .keysBy(KeyFinders::sql)
+            .flagsBy(TableCommands::flagsOfSql)
+            .run(refusing(this::sql)),
         row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its statement")
@@ -235,9 +238,19 @@ public final class TableCommands {
         .keys(KeySpec.unknown("OW UPDATE"))
         .note("INTO: it stands behind the keys")
         .keysBy(KeyFinders::into)
-        .flagsBy(
-            arguments ->
-                (KeyFinders.hasInto(arguments) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE);
+        .flagsBy(TableCommands::flagsOfQuery);
+  }
+
+  private static int flagsOfQuery(Arguments call) {
+    return (KeyFinders.hasInto(call) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE;
+  }
+
+  private static int flagsOfSql(Arguments call) {
+    return switch (KeyFinders.sqlChange(call)) {
+      case "" -> flagsOfQuery(call);
+      case "delete", "drop" -> WRITE | MOVABLEKEYS | ALONE;
+      default -> WRITE | DENYOOM | MOVABLEKEYS | ALONE;
+    };
   }
 
   private CommandDefinition cursor() {
@@ -297,6 +310,14 @@ public final class TableCommands {
   /** Reads the stages that begin at an argument. */
   private interface Parser {
     TableStages parse(Request request, int at);
+  }
+
+  private void sql(Request request, RespWriter out) {
+    if (KeyFinders.sqlChange(request).isEmpty()) {
+      query(request, out, TableStages::parseSql);
+    } else {
+      SqlChanges.run(tables, changes, request, out);
+    }
   }
 
   private void query(Request request, RespWriter out, Parser parser) {

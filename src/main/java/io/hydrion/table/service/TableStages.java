@@ -11,6 +11,7 @@ import io.hydrion.table.plan.AggregateCall.Kind;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.table.sql.Sql;
+import io.hydrion.table.sql.SqlChange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -126,6 +127,14 @@ final class TableStages {
   /** How many rows are replied at a time; 0: all at once. */
   long cursorRows() {
     return cursorRows;
+  }
+
+  /** The statement, which must change a table. */
+  SqlChange change() {
+    if (first == null || !stages.isEmpty() || hasReplyOptions()) {
+      throw TableException.invalid("stages, FORMAT and WITHCURSOR go only with a query");
+    }
+    return SqlChange.parse(first.text, first.parameters);
   }
 
   /** Whether there are options on how to reply. */

@@ -55,9 +55,7 @@ public final class Sql {
    *     Calcite is missing
    */
   public static Plan plan(String text, List<Scan> tables, List<String> parameters, Runnable check) {
-    if (text.length() > LENGTH_MAX) {
-      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
-    }
+    checkLength(text);
     Map<String, Scan> scans = new HashMap<>();
     tables.forEach(table -> scans.put(table.name(), table));
     return statement(key(text, tables), scans, check).plan(scans, parameters);
@@ -67,6 +65,12 @@ public final class Sql {
   public static boolean isShort(String text, List<Scan> tables) {
     Statement known = STATEMENTS.getIfPresent(key(text, tables));
     return known != null && known.isShort();
+  }
+
+  static void checkLength(String text) {
+    if (text.length() > LENGTH_MAX) {
+      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
+    }
   }
 
   private static Key key(String text, List<Scan> tables) {

@@ -90,6 +90,13 @@ public final class Duck implements AutoCloseable {
     return rows;
   }
 
+  /** Runs a statement in DuckDB, and returns how many rows it has changed. */
+  int change(String sql) throws SQLException {
+    try (Statement change = connection.createStatement()) {
+      return change.executeUpdate(sql);
+    }
+  }
+
   /** The rows of DuckDB, as texts. */
   public List<String> expected(String sql) throws SQLException {
     List<String> rows = new ArrayList<>();
@@ -152,7 +159,7 @@ public final class Duck implements AutoCloseable {
   }
 
   /** Numbers with the digits that both sides agree on, whatever their types. */
-  private static String text(String value, boolean number) {
+  static String text(String value, boolean number) {
     return number ? String.format(Locale.ROOT, "%.6e", Double.parseDouble(value) + 0.0) : value;
   }
 

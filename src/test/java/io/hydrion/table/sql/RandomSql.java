@@ -131,6 +131,66 @@ final class RandomSql {
     return new Query(sql, false);
   }
 
+  /** An INSERT, UPDATE or DELETE. */
+  Query change() {
+    names = 0;
+    Source target = table();
+    String table = target.sql.substring(0, target.sql.indexOf(' '));
+    List<Value> some = new ArrayList<>(target.columns);
+    Collections.shuffle(some, random);
+    some = some.subList(0, oneIn(2) ? some.size() : 1 + random.nextInt(some.size()));
+    List<String> columns = some.stream().map(c -> c.sql.substring(c.sql.indexOf('"'))).toList();
+    String into = "INSERT INTO " + table + " (" + String.join(", ", columns) + ") ";
+    String where =
+        oneIn(8)
+            ? ""
+            : " WHERE " + (oneIn(3) ? subquery(target.columns) : condition(target.columns, 2, 0));
+    List<String> items = new ArrayList<>();
+    switch (random.nextInt(6)) {
+      case 0 -> {
+        return new Query("DELETE FROM " + target.sql + where, false);
+      }
+      case 1 -> {
+        Source from = table();
+        some.forEach(column -> items.add(assigned(column.kind, from.columns)));
+        String rest = " FROM " + from.sql + " WHERE " + condition(from.columns, 1, 1);
+        return new Query(into + "SELECT " + String.join(", ", items) + rest, false);
+      }
+      case 2, 3 -> {
+        for (int rows = 1 + random.nextInt(6); rows > 0; rows--) {
+          List<String> row = some.stream().map(c -> assigned(c.kind, List.of())).toList();
+          items.add("(" + String.join(", ", row) + ")");
+        }
+        return new Query(into + "VALUES " + String.join(", ", items), false);
+      }
+      default -> {
+        for (int i = 0; i < Math.min(3, some.size()); i++) {
+          items.add(columns.get(i) + " = " + assigned(some.get(i).kind, target.columns));
+        }
+        return new Query(
+            "UPDATE " + target.sql + " SET " + String.join(", ", items) + where, false);
+      }
+    }
+  }
+
+  /** A new value for a column. */
+  private String assigned(Kind kind, List<Value> columns) {
+    Source other = table();
+    return switch (random.nextInt(12)) {
+      case 0 -> oneIn(3) ? "NULL" : literal(kind);
+      case 1 -> literal(kind == Kind.I64 ? Kind.DECIMAL : kind);
+      case 2 -> "(SELECT MAX(" + ofKind(other.columns, kind) + ") FROM " + other.sql + ")";
+      case 3, 4 ->
+          ofKind(columns, kind)
+              + switch (kind) {
+                case I64, DECIMAL, F64 -> " + " + literal(kind);
+                case TEXT -> " || ', it''s where'";
+                default -> "";
+              };
+      default -> ofKind(columns, kind);
+    };
+  }
+
   private static Source cross(Source a, Source b) {
     List<Value> both = new ArrayList<>(a.columns);
     both.addAll(b.columns);
