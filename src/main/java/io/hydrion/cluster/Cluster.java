@@ -52,6 +52,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.logging.log4j.LogManager;
@@ -474,6 +475,14 @@ public final class Cluster implements AutoCloseable {
   /** Sends a message that a client has published to all other nodes. */
   public void broadcast(Request publish) {
     proxy.broadcast(publish);
+  }
+
+  /**
+   * Returns a way to send commands to other nodes for a client that waits, with its permissions and
+   * in its database. A node that can't be reached gives an error reply.
+   */
+  public BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
+    return proxy.senderFor(session);
   }
 
   // ---- handing slots over

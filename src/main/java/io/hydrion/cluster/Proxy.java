@@ -23,6 +23,8 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.BitSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -120,6 +122,20 @@ final class Proxy {
         new Forwarder(session, transport, () -> cluster.view().topology(), timers, memory);
     session.cluster().setForwarding(made);
     return made;
+  }
+
+  /** See {@link Cluster#senderFor}. */
+  BiFunction<Node, byte[], CompletableFuture<byte[]>> senderFor(Session session) {
+    if (transport == null) {
+      return (node, command) -> CompletableFuture.completedFuture(DOWN);
+    }
+    Forwarder forwarder = forwarder(session);
+    ForwardedClient caller = ForwardedClient.of(session);
+    return (node, command) -> {
+      CompletableFuture<byte[]> reply = new CompletableFuture<>();
+      forwarder.ask(caller, node.info(), false, command, reply::complete);
+      return reply;
+    };
   }
 
   /** Whether a command of pub/sub has to wait until other nodes send their notifications. */

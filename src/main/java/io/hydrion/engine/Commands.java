@@ -143,7 +143,7 @@ public final class Commands {
                 .table(),
             new PubSubCommands(engine.context.pubSub(), engine::cluster).table(),
             new EventCommands(engine.events).table(),
-            new TableCommands(engine.tables).table(),
+            new TableCommands(engine.tables, engine::cluster).table(),
             new CodecCommands(engine.tables).table(),
             new TransactionCommands(engine.transactions).table(),
             new ServerCommands(engine.persistence.rdbSaver()).table(),

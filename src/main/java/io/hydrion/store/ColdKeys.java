@@ -511,7 +511,7 @@ public final class ColdKeys {
   }
 
   /** The access bits of an absent key, given its stub from disk. Needs no lock. */
-  private int readAccess(Entry stub) {
+  int readAccess(Entry stub) {
     try {
       byte[] bits = hasAccessEntries ? disk.current().get(keyOf(stub).access()) : null;
       return bits == null ? stub.access() : Bytes.getInt(bits, 0);

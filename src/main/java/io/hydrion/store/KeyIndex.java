@@ -310,6 +310,12 @@ final class KeyIndex {
     return next(cursor, mask);
   }
 
+  /** Whether a scan passes the keys with a hash before it gets to a cursor. */
+  static boolean isBefore(int hash, long cursor) {
+    return Integer.compareUnsigned(Integer.reverse(home(hash, -1)), Integer.reverse((int) cursor))
+        < 0;
+  }
+
   /** The cursor after the bucket at another, in a table with this mask. */
   static long next(long cursor, int mask) {
     return Long.reverse(Long.reverse(cursor | ~(long) mask) + 1);

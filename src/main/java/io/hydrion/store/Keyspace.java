@@ -145,6 +145,17 @@ public final class Keyspace {
     }
   }
 
+  /** Runs a brief task that changes nothing, under the lock of a slot's shard. */
+  public void underLock(int slot, Runnable task) {
+    Shard shard = shardOfSlot(slot);
+    shard.lock();
+    try {
+      task.run();
+    } finally {
+      shard.unlock();
+    }
+  }
+
   /** Deletes all keys and stores; the locks of all shards are held. */
   public void clear() {
     markIncomplete();

@@ -856,6 +856,29 @@ public final class Partition {
     return KeyIndex.next(cursor, mask);
   }
 
+  /** As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile. */
+  public long scanOnce(int slot, long cursor, Entry entry, Visitor visitor) {
+    return scan(
+        slot,
+        cursor,
+        entry,
+        each -> {
+          if (!KeyIndex.isBefore(each.hash, cursor)) {
+            visitor.visit(each);
+          }
+        });
+  }
+
+  /** The access bits of a key that a scan has passed, which may be only on disk. */
+  public int accessOf(Entry entry) {
+    return entry.isCold()
+            && !findInMemory(
+                new Entry()
+                    .key(entry.keyBytes, entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
+        ? requireNonNull(cold).readAccess(entry)
+        : entry.access();
+  }
+
   private static boolean visit(Visitor visitor, Entry entry) {
     visitor.visit(entry);
     return true;

@@ -241,6 +241,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private boolean awaitsOtherNode() {
     return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
         && session.waiter() == null
+        && !session.isServedInBackground()
         && session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding
         && !forwarding.isBlocked();
   }

@@ -18,7 +18,9 @@ public final class TableException extends RuntimeException {
     /** More memory than a query or a table may use. */
     MEMORY,
     TIMEOUT,
-    CANCELLED
+    CANCELLED,
+    /** Data that can't be had now. The message begins with an error code of its own. */
+    REFUSED
   }
 
   private final Reason reason;
@@ -46,6 +48,11 @@ public final class TableException extends RuntimeException {
   @FormatMethod
   public static TableException format(String format, Object... arguments) {
     return new TableException(Reason.FORMAT, format, arguments);
+  }
+
+  /** See {@link Reason#REFUSED}. */
+  public static TableException refused(String error) {
+    return new TableException(Reason.REFUSED, "%s", error);
   }
 
   /** Throws a {@link #format} error unless the condition holds. */

@@ -1,5 +1,6 @@
 package io.hydrion.table.service;
 
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.Column;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
@@ -186,8 +187,9 @@ final class SqlRows {
   }
 
   private long[] rowNumbers(Result result) {
-    query.memory().take(Long.BYTES * result.rows());
-    long[] numbers = new long[Math.toIntExact(result.rows())];
+    long bytes = Long.BYTES * result.rows();
+    query.memory().take(bytes);
+    long[] numbers = MemoryTracker.allocate(bytes, () -> new long[Math.toIntExact(result.rows())]);
     int at = 0;
     for (Result.Page page : result.pages()) {
       System.arraycopy(page.columns().getLast().longs(), 0, numbers, at, page.size());

@@ -40,6 +40,7 @@ public final class TableAccess {
         switch (e.reason()) {
           case TIMEOUT -> "TIMEOUT ";
           case MEMORY -> "OOM ";
+          case REFUSED -> "";
           case INVALID, VALUE, FORMAT, CANCELLED -> "ERR ";
         };
     // An error is one line, and each of its characters is written as one byte.

@@ -227,7 +227,14 @@ final class TableChanges {
    *
    * @param whole the new table; null when there is a part to append
    */
-  private record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {}
+  record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {
+    static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
+      byte[] part = insertion.finish();
+      return isWhole
+          ? new Loaded(insertion.rows(), null, Built.of(table, List.of(part), query::check))
+          : new Loaded(insertion.rows(), TableLog.decode(part, table.schema(), 0), null);
+    }
+  }
 
   void load(Request request, RespWriter out) {
     LoadArguments arguments = LoadArguments.parse(request);
@@ -258,13 +265,10 @@ final class TableChanges {
     options.checkTypes(columns);
     TableLog.Insertion insertion = new TableLog.Insertion(query);
     file.read(columns, insertion::add);
-    byte[] part = insertion.finish();
-    return old == null || arguments.replaces()
-        ? new Loaded(insertion.rows(), null, Built.of(definition, List.of(part), query::check))
-        : new Loaded(insertion.rows(), TableLog.decode(part, columns, 0), null);
+    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query);
   }
 
-  private static void finishLoad(
+  static void finishLoad(
       Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);

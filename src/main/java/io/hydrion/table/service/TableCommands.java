@@ -1,5 +1,8 @@
 package io.hydrion.table.service;
 
+import io.hydrion.cluster.Cluster;
+import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -73,9 +76,11 @@ public final class TableCommands {
 
   private final TableService tables;
   private final TableChanges changes;
+  private final CacheTables cache;
   private final TableCursors cursors = new TableCursors();
 
-  public TableCommands(TableService tables) {
+  public TableCommands(TableService tables, Supplier<@Nullable Cluster> cluster) {
+    cache = new CacheTables(tables, cluster);
     this.tables = tables;
     changes = new TableChanges(tables);
   }
@@ -167,12 +172,13 @@ public final class TableCommands {
                 "table",
                 SINCE,
                 WRITE | DENYOOM | ALONE,
-                "key [FORMAT <ARROW | CSV | PARQUET>] data [APPEND | REPLACE]" + LOAD_OPTIONS)
+                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | KEYS> pattern>>"
+                    + " [APPEND | REPLACE]" + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
-            .complexity("O(N), N = bytes")
-            .summary("Adds the rows of a file to a table, or puts them in place of its own.")
+            .complexity("O(N), N = bytes; with FROM, N = keys of the database")
+            .summary("Adds the rows of a file, or keys, to a table, or puts them in its place.")
             .event("table.load")
-            .run(refusing(changes::load)),
+            .run(refusing(this::load)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | ALONE, "key")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")
@@ -199,6 +205,10 @@ public final class TableCommands {
             .complexity("by its stages")
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
+        row("TABLE.SCAN", -4, "table", SINCE, READONLY | ALONE, "cursor <HASHES | KEYS> pattern [field [field ...]]")
+            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .summary("An internal command that returns some keys of a node as rows.")
+            .run(refusing(cache::scan)),
         querying("TABLE.SQL", -4, SQL)
             .event("table.sql")
             .complexity("by its statement")
@@ -236,7 +246,7 @@ public final class TableCommands {
             KEYS + " [INTO destination]" + syntax + OPTIONS)
         .keys(KeySpec.keyNum(1, "RO ACCESS"))
         .keys(KeySpec.unknown("OW UPDATE"))
-        .note("INTO: it stands behind the keys")
+        .note("INTO: it stands behind the keys. A statement of SQL may change the first key")
         .keysBy(KeyFinders::into)
         .flagsBy(TableCommands::flagsOfQuery);
   }
@@ -273,6 +283,14 @@ public final class TableCommands {
             .summary("Returns the next rows of a query's result.")
             .run(refusing(this::readCursor));
     return container;
+  }
+
+  private void load(Request request, RespWriter out) {
+    if (request.is(2, "from")) {
+      cache.load(request);
+    } else {
+      changes.load(request, out);
+    }
   }
 
   // ---- queries

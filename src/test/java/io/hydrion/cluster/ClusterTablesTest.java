@@ -1,0 +1,129 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.RawSocket;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Pipeline;
+
+/** Tables in a cluster. */
+class ClusterTablesTest extends TwoNodes {
+  private static final int HASHES = 9000;
+
+  /** So many are in the slot of "a" that it takes several pages. */
+  @BeforeEach
+  void fill() {
+    try (Jedis client = connect(first)) {
+      Pipeline pipeline = client.pipelined();
+      for (int i = 0; i < HASHES; i++) {
+        pipeline.hset((i < 1000 ? "h:" : "h:{a}") + i, "n", "" + i);
+      }
+      pipeline.sync();
+    }
+  }
+
+  private static String sql(Hydrion server, String... arguments) {
+    String[] command = ("TABLE.SQL|" + String.join("|", arguments)).split("\\|");
+    return String.valueOf(CommandTest.run(server.client(), command));
+  }
+
+  @Test
+  void load_readsAllNodes_whicheverIsAsked() {
+    try (Jedis client = direct(first)) {
+      assertThat(call(client, "TABLE.LOAD b FROM HASHES h:*")).isEqualTo("" + HASHES);
+      assertThat(call(client, "TABLE.LOAD a FROM KEYS h:*")).startsWith("MOVED");
+    }
+    assertThat(call(first, "TABLE.LOAD a FROM KEYS h:*")).isEqualTo("" + HASHES);
+    assertThat(sql(second, "1", "b", "SELECT COUNT(DISTINCT n) FROM b")).endsWith("[[9000]]]");
+
+    call(first, "STORE.CREATE s");
+    try (Jedis client = connect(first)) {
+      List.of("SELECT s", "SET a 1", "SET b 1").forEach(command -> call(client, command));
+      assertThat(call(client, "TABLE.LOAD {a}t FROM KEYS *")).isEqualTo("2");
+    }
+  }
+
+  @Test
+  void statements_runWhereTheirSlotIs() {
+    assertThat(sql(first, "1", "a", "CREATE TABLE a AS SELECT 1 AS n")).isEqualTo("1");
+    assertThat(sql(first, "2", "{a}2", "a", "CREATE TABLE \"{a}2\" AS TABLE a")).isEqualTo("1");
+    assertThat(sql(first, "1", "a", "UPDATE a SET n = 2")).isEqualTo("1");
+    assertThat(sql(first, "2", "b", "a", "CREATE TABLE b AS TABLE a")).startsWith("-CROSSSLOT");
+    assertThat(sql(second, "1", "a", "TABLE a")).endsWith("[[2]]]");
+  }
+
+  @Test
+  void load_hasTheCallersPermissionsOnAllNodes() {
+    call(first, "ACL SETUSER u on nopass +@all ~a ~b ~h:?");
+    awaitReply(second, "ACL USERS", "u]");
+    try (Jedis client = connect(first)) {
+      client.auth("u", "x");
+      assertThat(call(client, "TABLE.LOAD a FROM HASHES h:*")).isEqualTo("10");
+      assertThat(call(client, "TABLE.LOAD b FROM KEYS h:*")).isEqualTo("10");
+    }
+  }
+
+  @Test
+  void nodeThatIsDown_failsTheLoad() {
+    second.close();
+    assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("CLUSTERDOWN");
+    assertThat(call(first, "EXISTS b")).isEqualTo("0");
+  }
+
+  @Test
+  void slotThatMovesKeyByKey_failsTheLoad() {
+    String page = call(second, "TABLE.SCAN " + slot("a") + " KEYS *");
+    String cursor = page.substring(1, page.indexOf(','));
+    long ofOtherSeed = Long.parseLong(cursor) ^ (1L << 60);
+    assertThat(call(second, "TABLE.SCAN " + ofOtherSeed + " KEYS *")).startsWith("TRYAGAIN");
+    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
+    call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
+    assertThat(call(first, "TABLE.LOAD b FROM KEYS *")).startsWith("TRYAGAIN");
+    assertThat(call(second, "TABLE.SCAN " + cursor + " KEYS *")).startsWith("TRYAGAIN");
+    assertThat(call(first, "TABLE.LOAD b FROM KEYS {b}*")).isEqualTo("0");
+  }
+
+  @Test
+  void slotThatMovesAsAWhole_givesAllRowsOnce_orAnError() {
+    List<Hydrion> owners = List.of(second, first);
+    for (int i = 0; i < 5; i++) {
+      Hydrion from = owners.get(i % 2);
+      Hydrion to = owners.get((i + 1) % 2);
+      await().atMost(PATIENCE).untilAsserted(() -> startMove("a", from, to));
+      await()
+          .atMost(PATIENCE)
+          .pollInterval(Duration.ofNanos(1))
+          .until(
+              () -> {
+                String reply = call(first, "TABLE.LOAD b FROM KEYS h:* REPLACE");
+                assertThat(reply).matches(HASHES + "|TRYAGAIN.*");
+                return authority.topology().slots(id(to)).get(slot("a"));
+              });
+    }
+    awaitReply(first, "TABLE.LOAD b FROM KEYS h:* REPLACE", "" + HASHES);
+  }
+
+  @Test
+  void load_blocksNobody_andIsCancelled() throws IOException {
+    call(second, "CLIENT PAUSE 600000 ALL");
+    try (RawSocket socket = new RawSocket(first.port())) {
+      socket.send("TABLE.LOAD b FROM KEYS *".split(" "));
+      awaitReply(first, "TABLE.QUERIES", "running");
+      assertThat(call(first, "SET {b}other 1")).isEqualTo("OK");
+      assertThat(call(first, "TABLE.KILL 1")).isEqualTo("1");
+      assertThat(socket.reply(60_000)).startsWith("-ERR the query was cancelled");
+      socket.send("TABLE.LOAD b FROM KEYS *".split(" "));
+      awaitReply(first, "TABLE.QUERIES", "id, 2");
+    }
+    awaitReply(first, "TABLE.QUERIES", "[]");
+    assertThat(call(first, "EXISTS b")).isEqualTo("0");
+  }
+}
