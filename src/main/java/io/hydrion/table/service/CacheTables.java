@@ -218,7 +218,9 @@ final class CacheTables {
       }
       memory.take(2L * reply.length);
       RespReader reader = new RespReader(reply, reply.length);
-      List<?> parts = MemoryTracker.allocate(reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
+      List<?> parts =
+          MemoryTracker.allocate(
+              reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
       return new Page(
           (Long) parts.getFirst(),
           ((List<?>) parts.getLast())

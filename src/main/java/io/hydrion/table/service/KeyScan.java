@@ -1,11 +1,7 @@
 package io.hydrion.table.service;
 
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.store.tier.TierException;
 import io.hydrion.acl.Denial;
 import io.hydrion.acl.User;
-import io.hydrion.util.SeededHash;
-import io.hydrion.util.Slots;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.MatchPattern;
 import io.hydrion.commandspec.Arguments;
@@ -19,14 +15,18 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.tier.TierException;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.FieldRows;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -97,11 +97,7 @@ final class KeyScan {
    * @param fields those that are wanted of hashes; none: all
    */
   KeyScan(
-      Request request,
-      Source source,
-      byte[] glob,
-      List<byte[]> fields,
-      @Nullable Cluster cluster) {
+      Request request, Source source, byte[] glob, List<byte[]> fields, @Nullable Cluster cluster) {
     this.source = source;
     this.fields = fields;
     this.cluster = cluster;
@@ -158,7 +154,9 @@ final class KeyScan {
     if (!serves(walk.slot) || (walk.bucket != 0 && cursor >>> MARK_SHIFT != mark)) {
       throw TableException.refused(MOVING);
     }
-    for (int i = 0; i < STEPS_A_PAGE && walk.done < (long) STEPS_A_PAGE * STEP && walk.goesOn(); i++) {
+    for (int i = 0;
+        i < STEPS_A_PAGE && walk.done < (long) STEPS_A_PAGE * STEP && walk.goesOn();
+        i++) {
       try {
         keyspace.underLock(walk.slot, walk::step);
       } catch (TierException e) {

@@ -1,6 +1,5 @@
 package io.hydrion.table.service;
 
-import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.Column;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
@@ -9,6 +8,7 @@ import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.cpu.TableUpdates;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;

@@ -268,8 +268,7 @@ final class TableChanges {
     return Loaded.of(definition, insertion, old == null || arguments.replaces(), query);
   }
 
-  static void finishLoad(
-      Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
+  static void finishLoad(Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);
     TableValue table = exists ? TableAccess.table(request, entry) : null;

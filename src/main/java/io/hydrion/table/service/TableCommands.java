@@ -1,13 +1,11 @@
 package io.hydrion.table.service;
 
-import io.hydrion.cluster.Cluster;
-import org.jspecify.annotations.Nullable;
-import java.util.function.Supplier;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.table.service.TableAccess.refusing;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
@@ -36,6 +34,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
@@ -173,7 +173,8 @@ public final class TableCommands {
                 SINCE,
                 WRITE | DENYOOM | ALONE,
                 "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | KEYS> pattern>>"
-                    + " [APPEND | REPLACE]" + LOAD_OPTIONS)
+                    + " [APPEND | REPLACE]"
+                    + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes; with FROM, N = keys of the database")
             .summary("Adds the rows of a file, or keys, to a table, or puts them in its place.")
@@ -205,7 +206,13 @@ public final class TableCommands {
             .complexity("by its stages")
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
-        row("TABLE.SCAN", -4, "table", SINCE, READONLY | ALONE, "cursor <HASHES | KEYS> pattern [field [field ...]]")
+        row(
+                "TABLE.SCAN",
+                -4,
+                "table",
+                SINCE,
+                READONLY | ALONE,
+                "cursor <HASHES | KEYS> pattern [field [field ...]]")
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),

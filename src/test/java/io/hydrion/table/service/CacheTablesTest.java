@@ -51,8 +51,9 @@ class CacheTablesTest extends StoreServers {
     check(client, "TABLE.LOAD t FROM HASHES u:*", 2L);
     assertThat(run(client, "TABLE.QUERY 1 t SORTBY 1 __key"))
         .hasToString(
-            "[[__key, age, born, photo, score, vip, zip], [TEXT, I64, DATE, BYTES, F64, BOOL, TEXT],"
-                + " [[u:1, 30, 1990-01-31, \377, 1, null, 01234], [u:2, null, null, null, 2.5, 1, 5]]]");
+            "[[__key, age, born, photo, score, vip, zip], [TEXT, I64, DATE, BYTES, F64, BOOL,"
+                + " TEXT], [[u:1, 30, 1990-01-31, \377, 1, null, 01234], [u:2, null, null, null,"
+                + " 2.5, 1, 5]]]");
     check(client, "TABLE.LOAD t FROM HASHES u:1", 1L);
     assertThat(sql("SELECT COUNT(*) FROM t")).isEqualTo("[[3]]");
     check(client, "TABLE.LOAD t FROM HASHES none REPLACE", 0L);
@@ -64,7 +65,8 @@ class CacheTablesTest extends StoreServers {
     run(client, "SET a 1 EX 100");
     run(client, "HSET \377 f 1");
     clock.advanceMillis(30_000);
-    Object hits = run(client, "INFO stats").toString().replaceAll("(?s).*(keyspace_hits:\\d+).*", "$1");
+    Object hits =
+        run(client, "INFO stats").toString().replaceAll("(?s).*(keyspace_hits:\\d+).*", "$1");
     check(client, "TABLE.LOAD h FROM HASHES *", 1L);
     check(client, "TABLE.LOAD t FROM KEYS ?", 3L);
     assertThat(run(client, "INFO stats")).asString().contains(hits + "\r");
