@@ -1,6 +1,7 @@
 package io.hydrion.table.service;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.Pause;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.table.cpu.Query;
@@ -38,6 +39,7 @@ public final class TableService implements AutoCloseable {
   }
 
   final Reclaim reclaim;
+  final Pause pause;
   final RunningQueries running = new RunningQueries();
   private final Clock clock;
   private final MemoryBudget budget;
@@ -49,7 +51,8 @@ public final class TableService implements AutoCloseable {
   @GuardedBy("this")
   private @Nullable GpuEngine gpu;
 
-  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim) {
+  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim, Pause pause) {
+    this.pause = pause;
     this.reclaim = reclaim;
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;

@@ -95,12 +95,30 @@ class RunningQueriesTest extends CommandTest {
     }
   }
 
-  @Test
-  void timeout_includesTheQueue() throws IOException {
+  private void occupyAllThreads() throws IOException {
     for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
       start("TABLE.QUERY 1 t" + ENDLESS);
     }
     awaitUntil(() -> !queries().toString().contains("queued"));
+  }
+
+  /** As in a FAILOVER, after which the change would be lost. */
+  @Test
+  void change_waitsForAPause_andIsRefusedOnAReplica() throws IOException {
+    occupyAllThreads();
+    RawSocket change = start("TABLE.DELETE t WHERE a=1");
+    check("OK", "CLIENT", "PAUSE", "1000000", "WRITE");
+    sockets.getFirst().close();
+    awaitQueries(sockets.size() - 2);
+    check("OK", "REPLICAOF", "127.0.0.1", "1");
+    check("OK", "CLIENT", "UNPAUSE");
+    assertThat(change.reply(WAIT_MILLIS)).startsWith("-READONLY");
+    assertThat(run("TABLE.INFO", "t")).asString().contains("rows, 2000");
+  }
+
+  @Test
+  void timeout_includesTheQueue() throws IOException {
+    occupyAllThreads();
     RawSocket late = start("TABLE.QUERY 1 t DISTINCT TIMEOUT 2000");
     assertThat(queries()).last().asString().contains("state, queued");
     clock.advanceMillis(2001);
