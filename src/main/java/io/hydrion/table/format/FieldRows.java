@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
 /** Makes rows of records, each of which is a key followed by fields and their values. */
 public final class FieldRows {
   private static final String ADVICE = "create the table first, with the fields that you want";
-  private static final int BATCH_BYTES = 16 << 20;
+
+  /** Encoding makes several copies of a batch that nobody counts, on a server that may be full. */
+  private static final int BATCH_BYTES = 4 << 20;
+
   private static final int SHOWN_MAX = 64;
 
   private final Map<ByteKey, Integer> positions = new HashMap<>();
