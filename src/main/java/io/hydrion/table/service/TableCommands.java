@@ -5,6 +5,8 @@ import static io.hydrion.commandspec.CommandFlags.ADMIN;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.table.service.TableAccess.refusing;
 
+import io.hydrion.cluster.Cluster;
+import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.config.Directives;
@@ -32,6 +34,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
@@ -72,9 +76,11 @@ public final class TableCommands {
 
   private final TableService tables;
   private final TableChanges changes;
+  private final CacheTables cache;
   private final TableCursors cursors = new TableCursors();
 
-  public TableCommands(TableService tables) {
+  public TableCommands(TableService tables, Supplier<@Nullable Cluster> cluster) {
+    cache = new CacheTables(tables, cluster);
     this.tables = tables;
     changes = new TableChanges(tables);
   }
@@ -166,12 +172,14 @@ public final class TableCommands {
                 "table",
                 SINCE,
                 WRITE | DENYOOM | ALONE,
-                "key [FORMAT <ARROW | CSV | PARQUET>] data [APPEND | REPLACE]" + LOAD_OPTIONS)
+                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | KEYS> pattern>>"
+                    + " [APPEND | REPLACE]"
+                    + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
-            .complexity("O(N), N = bytes")
-            .summary("Adds the rows of a file to a table, or puts them in place of its own.")
+            .complexity("O(N), N = bytes; with FROM, N = keys of the database")
+            .summary("Adds the rows of a file, or keys, to a table, or puts them in its place.")
             .event("table.load")
-            .run(refusing(changes::load)),
+            .run(refusing(this::load)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | ALONE, "key")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = rows")
@@ -198,11 +206,23 @@ public final class TableCommands {
             .complexity("by its stages")
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
+        row(
+                "TABLE.SCAN",
+                -4,
+                "table",
+                SINCE,
+                READONLY | ALONE,
+                "cursor <HASHES | KEYS> pattern [field [field ...]]")
+            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .summary("An internal command that returns some keys of a node as rows.")
+            .run(refusing(cache::scan)),
         querying("TABLE.SQL", -4, SQL)
             .event("table.sql")
             .complexity("by its statement")
-            .summary("Computes rows from those of tables, as a query in SQL says.")
-            .run(refusing((request, out) -> query(request, out, TableStages::parseSql))),
+            .summary("Queries or changes tables, as a statement in SQL says.")
+            .keysBy(KeyFinders::sql)
+            .flagsBy(TableCommands::flagsOfSql)
+            .run(refusing(this::sql)),
         row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its statement")
@@ -233,11 +253,21 @@ public final class TableCommands {
             KEYS + " [INTO destination]" + syntax + OPTIONS)
         .keys(KeySpec.keyNum(1, "RO ACCESS"))
         .keys(KeySpec.unknown("OW UPDATE"))
-        .note("INTO: it stands behind the keys")
+        .note("INTO: it stands behind the keys. A statement of SQL may change the first key")
         .keysBy(KeyFinders::into)
-        .flagsBy(
-            arguments ->
-                (KeyFinders.hasInto(arguments) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE);
+        .flagsBy(TableCommands::flagsOfQuery);
+  }
+
+  private static int flagsOfQuery(Arguments call) {
+    return (KeyFinders.hasInto(call) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE;
+  }
+
+  private static int flagsOfSql(Arguments call) {
+    return switch (KeyFinders.sqlChange(call)) {
+      case "" -> flagsOfQuery(call);
+      case "delete", "drop" -> WRITE | MOVABLEKEYS | ALONE;
+      default -> WRITE | DENYOOM | MOVABLEKEYS | ALONE;
+    };
   }
 
   private CommandDefinition cursor() {
@@ -260,6 +290,14 @@ public final class TableCommands {
             .summary("Returns the next rows of a query's result.")
             .run(refusing(this::readCursor));
     return container;
+  }
+
+  private void load(Request request, RespWriter out) {
+    if (request.is(2, "from")) {
+      cache.load(request);
+    } else {
+      changes.load(request, out);
+    }
   }
 
   // ---- queries
@@ -297,6 +335,14 @@ public final class TableCommands {
   /** Reads the stages that begin at an argument. */
   private interface Parser {
     TableStages parse(Request request, int at);
+  }
+
+  private void sql(Request request, RespWriter out) {
+    if (KeyFinders.sqlChange(request).isEmpty()) {
+      query(request, out, TableStages::parseSql);
+    } else {
+      SqlChanges.run(tables, changes, request, out);
+    }
   }
 
   private void query(Request request, RespWriter out, Parser parser) {

@@ -56,9 +56,7 @@ public final class Sql {
    *     Calcite is missing
    */
   public static Plan plan(String text, List<Scan> tables, List<String> parameters, Runnable check) {
-    if (text.length() > LENGTH_MAX) {
-      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
-    }
+    checkLength(text);
     Map<String, Scan> scans = new HashMap<>();
     tables.forEach(table -> scans.put(table.name(), table));
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
@@ -74,6 +72,12 @@ public final class Sql {
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement known = STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables));
     return known != null && known.isShort();
+  }
+
+  static void checkLength(String text) {
+    if (text.length() > LENGTH_MAX) {
+      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
+    }
   }
 
   private static Key key(String text, List<Scan> tables) {
