@@ -38,6 +38,7 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <arrow.version>19.0.0</arrow.version>
     <caffeine.version>3.2.2</caffeine.version>
+    <re2j.version>1.8</re2j.version>
     <cuda.version>13.1-9.19-1.5.13</cuda.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <lz4.version>1.13.0</lz4.version>
@@ -395,6 +396,13 @@
       <groupId>com.github.ben-manes.caffeine</groupId>
       <artifactId>caffeine</artifactId>
       <version>${caffeine.version}</version>
+    </dependency>
+
+    <!-- Regular expressions in queries of tables -->
+    <dependency>
+      <groupId>com.google.re2j</groupId>
+      <artifactId>re2j</artifactId>
+      <version>${re2j.version}</version>
     </dependency>
 
     <!-- Stores with ENGINE hybrid or disk -->
@@ -1002,6 +1010,7 @@
                   <include>com.dynatrace.hash4j:*</include>
                   <include>com.github.ben-manes.caffeine:*</include>
                   <include>com.google.flatbuffers:*</include>
+                  <include>com.google.re2j:*</include>
                   <include>it.unimi.dsi:*</include>
                   <include>org.apache.arrow:*</include>
                 </includes>

@@ -17,6 +17,7 @@ import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expression.Not;
 import io.hydrion.table.expression.Expression.Or;
 import io.hydrion.table.plan.AggregateCall;
+import io.hydrion.table.plan.Frame;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Aggregate;
 import io.hydrion.table.plan.Plan.Distinct;
@@ -245,6 +246,7 @@ public final class Interpreter {
                         .map(other -> order.stream().map(k -> evaluate(k.value(), other)).toList())
                         .distinct()
                         .count();
+            case PERCENT_RANK, CUME_DIST -> throw new IllegalArgumentException(rank.name());
           };
       case WindowCall.Neighbour neighbour -> {
         long other = place + neighbour.distance();
@@ -253,16 +255,31 @@ public final class Interpreter {
             ? evaluate(neighbour.value(), partition.get((int) other))
             : evaluate(neighbour.otherwise(), row);
       }
-      case WindowCall.Running running ->
-          aggregate(
-              running.call(),
-              switch (running.frame()) {
-                case ROW -> partition.subList(0, place + 1);
-                case PEERS ->
-                    partition.stream().filter(other -> compare(order, other, row) <= 0).toList();
-                case PARTITION -> partition;
-              });
+      case WindowCall.Running running -> {
+        int start = bound(running.frame().start(), false, partition, place, order);
+        int end = bound(running.frame().end(), true, partition, place, order);
+        yield aggregate(running.call(), partition.subList(start, Math.max(start, end)));
+      }
+      default -> throw new IllegalArgumentException(call.toString());
     };
+  }
+
+  private static int bound(
+      Frame.Bound bound,
+      boolean isEnd,
+      List<List<Object>> partition,
+      int place,
+      List<SortKey> order) {
+    int after = isEnd ? 1 : 0;
+    if (bound instanceof Frame.Offset offset) {
+      return Math.clamp(place + offset.rows() + after, 0, partition.size());
+    }
+    return bound.equals(Frame.Edge.PARTITION)
+        ? after * partition.size()
+        : (int)
+            partition.stream()
+                .filter(other -> compare(order, other, partition.get(place)) < after)
+                .count();
   }
 
   private static int compare(List<SortKey> keys, List<Object> a, List<Object> b) {

@@ -9,6 +9,7 @@ import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Function;
 import io.hydrion.table.plan.AggregateCall;
+import io.hydrion.table.plan.Frame;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Aggregate;
 import io.hydrion.table.plan.Plan.Distinct;
@@ -23,13 +24,22 @@ import io.hydrion.table.plan.Plan.Union;
 import io.hydrion.table.plan.Plan.Window;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.table.plan.WindowCall;
-import io.hydrion.table.plan.WindowCall.Frame;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
 /** Random plans over some tables, whose outcome does not depend on the order of rows. */
 public final class RandomPlans {
+  /** RandomSqlTest compares the other aggregates with DuckDB. */
+  private static final List<AggregateCall.Kind> KINDS =
+      List.of(
+          AggregateCall.Kind.COUNT,
+          AggregateCall.Kind.SUM,
+          AggregateCall.Kind.MIN,
+          AggregateCall.Kind.MAX,
+          AggregateCall.Kind.AVG,
+          AggregateCall.Kind.SINGLE);
+
   private static final Comparison[] COMPARISONS = Comparison.values();
 
   private final Random random;
@@ -95,8 +105,7 @@ public final class RandomPlans {
       names.add("k" + i);
     }
     for (int i = random.nextInt(4) + (keys.isEmpty() ? 1 : 0); i > 0; i--) {
-      AggregateCall.Kind kind =
-          AggregateCall.Kind.values()[random.nextInt(AggregateCall.Kind.values().length)];
+      AggregateCall.Kind kind = KINDS.get(random.nextInt(KINDS.size()));
       Expression argument = value(input, random.nextInt(2));
       boolean sum = kind == AggregateCall.Kind.SUM || kind == AggregateCall.Kind.AVG;
       calls.add(
@@ -106,6 +115,12 @@ public final class RandomPlans {
       names.add("a" + i);
     }
     return new Aggregate(input, keys, calls, names);
+  }
+
+  private Frame.Bound bound() {
+    return random.nextInt(3) == 0
+        ? new Frame.Offset(random.nextInt(7) - 3)
+        : Frame.Edge.values()[random.nextInt(2)];
   }
 
   private Plan window(Plan input) {
@@ -127,8 +142,7 @@ public final class RandomPlans {
             case 0 -> WindowCall.Rank.values()[random.nextInt(3)];
             case 1 -> new WindowCall.Neighbour(value, random.nextInt(7) - 3, literal(value.type()));
             default ->
-                new WindowCall.Running(
-                    AggregateCall.of(kind, value), Frame.values()[random.nextInt(3)]);
+                new WindowCall.Running(AggregateCall.of(kind, value), new Frame(bound(), bound()));
           });
       names.add("w" + i);
     }

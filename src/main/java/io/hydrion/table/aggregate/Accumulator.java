@@ -32,10 +32,7 @@ public abstract class Accumulator {
   public abstract void release();
 
   public static Accumulator of(AggregateCall call, MemoryTracker memory) {
-    if (call.distinct()
-        && (call.kind() == AggregateCall.Kind.COUNT
-            || call.kind() == AggregateCall.Kind.SUM
-            || call.kind() == AggregateCall.Kind.AVG)) {
+    if (call.distinct() && call.kind() != AggregateCall.Kind.MIN && call.kind() != AggregateCall.Kind.MAX && call.kind() != AggregateCall.Kind.SINGLE) {
       return new DistinctAccumulator(call, memory);
     }
     Type type = call.argument() == null ? Type.I64 : call.argument().type();
@@ -45,6 +42,8 @@ public abstract class Accumulator {
           type.isFloat()
               ? new DoubleSum(call.kind() == AggregateCall.Kind.AVG, memory)
               : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
+      case VAR_SAMP, VAR_POP -> new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
+      case PERCENTILE_CONT, PERCENTILE_DISC, STRING_AGG -> throw new IllegalArgumentException(call.kind() + " needs sorted values");
       case SINGLE ->
           new SingleValue(
               of(AggregateCall.of(AggregateCall.Kind.MAX, call.required()), memory), memory);

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class Groups implements Stage {
   private final QueryWorker worker;
   private final Evaluator[] keys;
-  private final @Nullable Evaluator[] arguments;
+  private final Evaluator[][] arguments;
   private final Accumulator[] accumulators;
   private final KeyTable table;
   private final List<ColumnBuilder> keyValues;
@@ -32,12 +32,12 @@ final class Groups implements Stage {
     this.worker = worker;
     MemoryTracker memory = worker.query.memory();
     keys = plan.keys().stream().map(Evaluator::of).toArray(Evaluator[]::new);
-    arguments = new @Nullable Evaluator[plan.calls().size()];
+    arguments = new Evaluator[plan.calls().size()][];
     accumulators = new Accumulator[arguments.length];
     for (int i = 0; i < arguments.length; i++) {
       AggregateCall call = plan.calls().get(i);
-      arguments[i] = call.argument() == null ? null : Evaluator.of(call.argument());
-      accumulators[i] = Accumulator.of(call, memory);
+      arguments[i] = call.arguments().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+      accumulators[i] = SortingAccumulator.of(call, worker.query);
     }
     List<Type> types = plan.keys().stream().map(Expression::type).toList();
     table = new KeyTable(types.isEmpty() ? List.of(Type.I64) : types, memory);
@@ -52,18 +52,21 @@ final class Groups implements Stage {
   @Override
   public void accept(Batch batch) {
     Scratch scratch = batch.scratch();
-    int[] groups = keys.length == 0 ? null : number(evaluate(batch), batch.size(), scratch);
+    int[] groups = keys.length == 0 ? null : number(evaluate(keys, batch), batch.size(), scratch);
     for (int i = 0; i < accumulators.length; i++) {
-      Evaluator argument = arguments[i];
-      accumulators[i].add(
-          argument == null ? null : argument.evaluate(batch), groups, batch.size(), size());
+      Vector[] values = evaluate(arguments[i], batch);
+      if (accumulators[i] instanceof SortingAccumulator sorting) {
+        sorting.add(List.of(values), groups, batch.size());
+      } else {
+        accumulators[i].add(values.length == 0 ? null : values[0], groups, batch.size(), size());
+      }
     }
   }
 
-  private Vector[] evaluate(Batch batch) {
-    Vector[] values = new Vector[keys.length];
-    for (int i = 0; i < keys.length; i++) {
-      values[i] = keys[i].evaluate(batch);
+  private static Vector[] evaluate(Evaluator[] all, Batch batch) {
+    Vector[] values = new Vector[all.length];
+    for (int i = 0; i < all.length; i++) {
+      values[i] = all[i].evaluate(batch);
     }
     return values;
   }

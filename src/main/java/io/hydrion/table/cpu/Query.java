@@ -14,6 +14,7 @@ public final class Query {
   private final Clock clock;
   private final long timeoutNs;
   private final long startNs;
+  private final long now;
   private volatile boolean cancelled;
   private volatile boolean hasStarted;
   private int batchRows = Scratch.ROWS;
@@ -34,6 +35,7 @@ public final class Query {
     this.timeoutNs = timeoutNs;
     this.clock = clock;
     this.startNs = clock.nanos();
+    this.now = clock.micros();
   }
 
   /** A query on the caller's thread, without limits. */
@@ -53,6 +55,11 @@ public final class Query {
 
   public boolean hasStarted() {
     return hasStarted;
+  }
+
+  /** When the query began, as a TIMESTAMP. */
+  public long now() {
+    return now;
   }
 
   public long elapsedMillis() {

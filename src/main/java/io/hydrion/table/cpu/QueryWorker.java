@@ -12,6 +12,10 @@ final class QueryWorker {
 
   QueryWorker(Query query) {
     this.query = query;
-    this.scratch = new Scratch(query.memory(), query.batchRows());
+    // A query with short batches runs on an event loop, and gives up when it takes long.
+    this.scratch =
+        query.batchRows() < Scratch.ROWS
+            ? new Scratch(query.memory(), query.batchRows())
+            : new Scratch(query.memory(), Scratch.ROWS, query::check);
   }
 }

@@ -1,5 +1,8 @@
 package io.hydrion.table.cpu;
 
+import java.util.stream.IntStream;
+import io.hydrion.table.plan.SortKey;
+import io.hydrion.table.plan.Frame;
 import io.hydrion.table.aggregate.Accumulator;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Doubles;
@@ -11,7 +14,6 @@ import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.plan.AggregateCall;
 import io.hydrion.table.plan.Plan.Window;
 import io.hydrion.table.plan.WindowCall;
-import io.hydrion.table.plan.WindowCall.Frame;
 import io.hydrion.table.plan.WindowCall.Neighbour;
 import io.hydrion.table.plan.WindowCall.Rank;
 import io.hydrion.table.plan.WindowCall.Running;
@@ -20,10 +22,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Computes window functions over in-memory rows sorted by partition and then by order keys. */
 final class WindowFunctions {
-  /*
-   * Rows that a frame can't tell apart are one group. An aggregate is computed for each group, as
-   * for any other grouping; then each group accumulates those before it in its partition.
-   */
   private final Window window;
   private final Query query;
   private final int size;
@@ -64,11 +62,7 @@ final class WindowFunctions {
     if (values.isNull(a) || values.isNull(b)) {
       return values.isNull(a) == values.isNull(b);
     }
-    return switch (values.type().storage()) {
-      case LONG -> values.longs()[a] == values.longs()[b];
-      case DOUBLE -> Doubles.order(values.doubles()[a]) == Doubles.order(values.doubles()[b]);
-      case BYTES -> values.pool().equal(values.entry(a), values.pool(), values.entry(b));
-    };
+    return values.compare(a, values, b) == 0;
   }
 
   /** The result columns. */
@@ -83,8 +77,9 @@ final class WindowFunctions {
             case Rank rank -> rank(rank);
             case Neighbour row ->
                 neighbour(columns[argument], row.distance(), columns[argument + 1]);
-            case Running running ->
-                aggregate(running, call.arguments().isEmpty() ? null : columns[argument]);
+            case WindowCall.Tile tile -> tile(tile.tiles());
+            case WindowCall.Nth nth -> nth(nth, argument);
+            case Running running -> aggregate(running, argument);
           };
       argument += call.arguments().size();
     }
@@ -96,24 +91,50 @@ final class WindowFunctions {
     return new ColumnBuilder(type, query.memory());
   }
 
-  private boolean isFirst(int row, int[] numbers) {
-    return row == 0 || numbers[row] != numbers[row - 1];
+  /** The row after the run that begins at a row. */
+  private int end(int start, int[] numbers) {
+    int end = start + 1;
+    while (end < size && numbers[end] == numbers[start]) {
+      end++;
+    }
+    return end;
   }
 
   private Vector rank(Rank rank) {
-    ColumnBuilder to = column(Type.I64);
+    ColumnBuilder to = column(rank.type());
     int start = 0;
+    int end = 0;
     int firstPeer = 0;
+    int peersEnd = 0;
     for (int row = 0; row < size; row++) {
-      start = isFirst(row, partitions) ? row : start;
-      firstPeer = isFirst(row, peers) ? row : firstPeer;
-      to.append(
-          1L
-              + switch (rank) {
-                case ROW_NUMBER -> row - start;
-                case RANK -> firstPeer - start;
-                case DENSE_RANK -> peers[row] - peers[start];
-              });
+      if (row == end) {
+        start = row;
+        end = end(row, partitions);
+      }
+      if (row == peersEnd) {
+        firstPeer = row;
+        peersEnd = end(row, peers);
+      }
+      switch (rank) {
+        case ROW_NUMBER -> to.append(1L + row - start);
+        case RANK -> to.append(1L + firstPeer - start);
+        case DENSE_RANK -> to.append(1L + peers[row] - peers[start]);
+        case PERCENT_RANK -> to.append((firstPeer - start) / Math.max(1, end - start - 1.0));
+        case CUME_DIST -> to.append((peersEnd - start) / (double) (end - start));
+      }
+    }
+    return to.view();
+  }
+
+  private Vector tile(long tiles) {
+    ColumnBuilder to = column(Type.I64);
+    for (int start = 0; start < size; start = to.size()) {
+      int rows = end(start, partitions) - start;
+      for (long tile = 0; tile < Math.min(tiles, rows); tile++) {
+        for (long n = rows / tiles + (tile < rows % tiles ? 1 : 0); n > 0; n--) {
+          to.append(tile + 1);
+        }
+      }
     }
     return to.view();
   }
@@ -128,122 +149,90 @@ final class WindowFunctions {
     return to.view();
   }
 
-  private Vector aggregate(Running running, @Nullable Vector values) {
-    boolean isWhole = running.frame() == Frame.PARTITION;
-    int[] groups = isWhole ? partitions : peers;
-    if (running.frame() == Frame.ROW) {
-      groups = new int[size];
-      Arrays.setAll(groups, row -> row);
-    }
-    Vector ofGroups = group(running.call(), values, groups);
-    if (!isWhole) {
-      boolean isBest =
-          running.call().kind() == AggregateCall.Kind.MIN
-              || running.call().kind() == AggregateCall.Kind.MAX;
-      ofGroups =
-          isBest
-              ? best(ofGroups, groups, running.call().kind() == AggregateCall.Kind.MAX)
-              : sum(ofGroups, groups);
-    }
-    ColumnBuilder to = column(running.type());
+  private Vector nth(WindowCall.Nth nth, int argument) {
+    Vector values = columns[argument + nth.frame().arguments().size()];
+    query.memory().take(12L * size);
+    int[] starts = bounds(nth.frame(), false, argument);
+    int[] ends = bounds(nth.frame(), true, argument);
+    int[] counted = IntStream.range(0, size).filter(row -> !nth.ignoresNulls() || !values.isNull(row)).toArray();
+    ColumnBuilder to = column(nth.type());
     for (int row = 0; row < size; row++) {
-      to.append(ofGroups, groups[row], 1);
-    }
-    return to.view();
-  }
-
-  private Vector group(AggregateCall call, @Nullable Vector values, int[] groups) {
-    Accumulator accumulator = Accumulator.of(call, query.memory());
-    Scratch scratch = new Scratch(query.memory());
-    int known = 0;
-    for (int from = 0; from < size; from += Scratch.ROWS) {
-      query.check();
-      Scratch.Mark mark = scratch.mark();
-      int n = Math.min(Scratch.ROWS, size - from);
-      int[] part = scratch.ints();
-      System.arraycopy(groups, from, part, 0, n);
-      known = part[n - 1] + 1;
-      accumulator.add(
-          values == null ? null : new OpenSegment(values, 0).read(from, n, scratch),
-          part,
-          n,
-          known);
-      scratch.release(mark);
-    }
-    ColumnBuilder to = column(call.type());
-    accumulator.finish(known, to);
-    accumulator.release();
-    return to.view();
-  }
-
-  /** The running minimum or maximum for each group within its partition. */
-  private Vector best(Vector values, int[] groups, boolean isMax) {
-    ColumnBuilder to = column(values.type());
-    int best = 0;
-    for (int row = 0; row < size; row++) {
-      int group = groups[row];
-      if (isFirst(row, groups)) {
-        boolean isBetter =
-            isFirst(row, partitions)
-                || values.isNull(best)
-                || (!values.isNull(group) && compare(values, group, best) > 0 == isMax);
-        best = isBetter ? group : best;
-        to.append(values, best, 1);
-      }
-    }
-    return to.view();
-  }
-
-  private static int compare(Vector values, int a, int b) {
-    return switch (values.type().storage()) {
-      case LONG -> Long.compare(values.longs()[a], values.longs()[b]);
-      case DOUBLE ->
-          Long.compare(Doubles.order(values.doubles()[a]), Doubles.order(values.doubles()[b]));
-      case BYTES -> values.pool().compare(values.entry(a), values.pool(), values.entry(b));
-    };
-  }
-
-  /** The running sum for each group within its partition; NULL before the first value. */
-  private Vector sum(Vector values, int[] groups) {
-    Type type = values.type();
-    ColumnBuilder to = column(type);
-    boolean hasAny = false;
-    long sum = 0;
-    double real = 0;
-    for (int row = 0; row < size; row++) {
-      if (!isFirst(row, groups)) {
-        continue;
-      }
-      if (isFirst(row, partitions)) {
-        hasAny = false;
-        sum = 0;
-        real = 0;
-      }
-      int group = groups[row];
-      if (!values.isNull(group)) {
-        hasAny = true;
-        if (type.isFloat()) {
-          real += values.doubles()[group];
-        } else {
-          sum = add(sum, values.longs()[group], type);
-        }
-      }
-      if (!hasAny) {
+      int start = nth.ignoresNulls() ? countBefore(counted, starts[row]) : starts[row];
+      int end = nth.ignoresNulls() ? countBefore(counted, ends[row]) : ends[row];
+      if (Math.abs(nth.place()) > end - start) {
         to.appendNull();
-      } else if (type.isFloat()) {
-        to.append(real);
       } else {
-        to.append(sum);
+        to.append(values, counted[(int) nth.place() + (nth.place() < 0 ? end : start - 1)], 1);
       }
     }
+    query.memory().free(12L * size);
     return to.view();
   }
 
-  private static long add(long a, long b, Type type) {
-    long sum = a + b;
-    if (((a ^ sum) & (b ^ sum)) < 0 || !type.holds(sum)) {
-      throw TableException.value("a running SUM is out of range for %s", type);
+  private static int countBefore(int[] rows, int row) {
+    int at = Arrays.binarySearch(rows, row);
+    return at < 0 ? -at - 1 : at;
+  }
+
+  private Vector aggregate(Running running, int argument) {
+    Frame frame = running.frame();
+    Vector values = running.call().argument() == null ? null : columns[argument + frame.arguments().size()];
+    query.memory().take(8L * size);
+    int[] starts = bounds(frame, false, argument);
+    int[] ends = bounds(frame, true, argument);
+    Arrays.setAll(ends, row -> Math.max(starts[row], ends[row]));
+    Vector results = new FrameAggregates(running.call(), values, starts, ends, query).compute(!frame.start().equals(Frame.Edge.PARTITION));
+    query.memory().free(8L * size);
+    return results;
+  }
+
+  /**
+   * For each row, the first row of its frame, or the row after the last.
+   *
+   * @param argument the column at which the frame's arguments begin
+   */
+  private int[] bounds(Frame frame, boolean isEnd, int argument) {
+    Frame.Bound bound = isEnd ? frame.end() : frame.start();
+    int keys = argument + (isEnd && frame.start() instanceof Frame.Value ? 2 : 0);
+    int[] runs = bound.equals(Frame.Edge.PEERS) ? peers : partitions;
+    int[] bounds = new int[size];
+    int start = 0;
+    int end = 0;
+    for (int row = 0; row < size; row++) {
+      if (row % Scratch.ROWS == 0) {
+        query.check();
+      }
+      if (row == end) {
+        start = row;
+        end = end(row, runs);
+      }
+      bounds[row] =
+          switch (bound) {
+            case Frame.Edge edge -> isEnd ? end : start;
+            case Frame.Offset offset -> Math.clamp((long) row + Math.clamp(offset.rows(), -size, size) + (isEnd ? 1 : 0), start, end);
+            case Frame.Value value -> search(columns[keys], start, end, columns[keys + 1], row, isEnd);
+          };
     }
-    return sum;
+    return bounds;
+  }
+
+  /** The first of some sorted keys that does not come before a row's limit, or that comes after. */
+  private int search(Vector keys, int start, int end, Vector limits, int row, boolean isAfter) {
+    SortKey by = window.order().getFirst();
+    int low = start;
+    int high = end;
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      int order =
+          keys.isNull(middle) || limits.isNull(row)
+              ? Boolean.compare(keys.isNull(middle), limits.isNull(row)) * (by.nullsFirst() ? -1 : 1)
+              : Integer.signum(keys.compare(middle, limits, row)) * (by.descending() ? -1 : 1);
+      if (order < 0 || (isAfter && order == 0)) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
   }
 }

@@ -62,6 +62,13 @@ public final class ColumnBuilder {
     offsets[++size] = end + length;
   }
 
+  /** Lengthens the last string, which no view may have yet. */
+  public void extendLast(byte[] from, int at, int length) {
+    reserveBytes(length);
+    System.arraycopy(from, at, bytes, offsets[size], length);
+    offsets[size] += length;
+  }
+
   public void appendNull() {
     reserve(1);
     markNull(size);

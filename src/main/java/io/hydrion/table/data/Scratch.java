@@ -15,7 +15,12 @@ public final class Scratch {
   /** Arrays of one kind beyond this number count as memory until the query ends. */
   private static final int UNCOUNTED = 128;
 
+  /** The steps between two checks: some milliseconds of work. */
+  private static final long CHECKED_STEPS = 1 << 22;
+
   private final int rows;
+  private final Runnable check;
+  private long steps;
   private final Stack<long[]> longs;
   private final Stack<double[]> doubles;
   private final Stack<int[]> ints;
@@ -35,12 +40,34 @@ public final class Scratch {
 
   /** Uses shorter arrays, for batches of at most {@code rows} rows. */
   public Scratch(MemoryTracker memory, int rows) {
+    this(memory, rows, Scratch::giveUp);
+  }
+
+  /** For a query that can be stopped: see {@link #spend}. */
+  public Scratch(MemoryTracker memory, int rows, Runnable check) {
     this.rows = rows;
+    this.check = check;
     longs = new Stack<>(() -> new long[rows], 8L * rows, memory);
     doubles = new Stack<>(() -> new double[rows], 8L * rows, memory);
     ints = new Stack<>(() -> new int[rows], 4L * rows, memory);
     flags = new Stack<>(() -> new boolean[rows], rows, memory);
     texts = MemoryTracker.of(memory);
+  }
+
+  /**
+   * Counts the work of a function that may take long for one batch, and now and then checks whether
+   * its query must stop. Without a query, as in planning, the first check fails.
+   */
+  public void spend(long more) {
+    steps += more;
+    if (steps > CHECKED_STEPS) {
+      steps = 0;
+      check.run();
+    }
+  }
+
+  private static void giveUp() {
+    throw new TableException(TableException.Reason.TIMEOUT, "the expression takes too long");
   }
 
   /** How long its arrays are. */

@@ -45,6 +45,15 @@ public record Vector(
     return nulls != null && nulls[row];
   }
 
+  /** Compares a row with one of a vector of the same type. Neither is NULL. */
+  public int compare(int row, Vector other, int otherRow) {
+    return switch (type.storage()) {
+      case LONG -> Long.compare(longs[row], other.longs[otherRow]);
+      case DOUBLE -> Long.compare(Doubles.order(doubles[row]), Doubles.order(other.doubles[otherRow]));
+      case BYTES -> pool.compare(entry(row), other.pool, other.entry(otherRow));
+    };
+  }
+
   /** The same values as another type of the same storage. */
   public Vector as(Type other) {
     return new Vector(other, size, longs, doubles, pool, entries, nulls);

@@ -1,5 +1,6 @@
 package io.hydrion.table.expression;
 
+import java.util.List;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
@@ -55,6 +56,23 @@ public abstract class Evaluator {
       left += nulls[rows[i]] ? 0 : 1;
     }
     return left;
+  }
+
+  static Vector[] evaluateAll(List<Evaluator> all, Batch batch) {
+    Vector[] values = new Vector[all.size()];
+    for (int i = 0; i < values.length; i++) {
+      values[i] = all.get(i).evaluate(batch);
+    }
+    return values;
+  }
+
+  static boolean isAnyNull(Vector[] values, int row) {
+    for (Vector value : values) {
+      if (value.isNull(row)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Rows that are NULL in either of two vectors. */

@@ -38,7 +38,7 @@ final class EvaluatorCompiler {
       case IsNull isNull -> new NullTest(compile(isNull.value()));
       case In in -> InList.of(in);
       case Case choice -> new Choice(choice);
-      case Cast cast -> new Conversion(compile(cast.value()), cast.type());
+      case Cast cast -> new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL);
       case Call call -> call(call);
     };
   }
@@ -65,22 +65,24 @@ final class EvaluatorCompiler {
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
       case NEGATE, ABS, FLOOR, CEIL, ROUND, SQRT, EXP, LN, LOG10, POWER ->
           new MathCall(call.function(), call.type(), arguments);
-      case LOWER, UPPER, TRIM, SUBSTRING, LEFT, RIGHT, CONCAT, REPLACE ->
+      case LOWER, UPPER, TRIM, SUBSTRING, LEFT, RIGHT, CONCAT, REPLACE, SPLIT_PART, LIKE_ESCAPE ->
           new TextCall(call.function(), arguments);
       case LENGTH -> TextTest.length(arguments.getFirst());
-      case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE -> {
-        Object wanted = ((Literal) call.arguments().get(1)).value();
-        yield wanted == null
-            ? new Constant(new Literal(Type.BOOL, null))
-            : TextTest.search(arguments.getFirst(), search(call.function(), (byte[]) wanted));
-      }
+      case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->
+          call.arguments().get(1) instanceof Literal constant && constant.value() instanceof byte[] wanted
+              ? TextTest.search(arguments.getFirst(), TextSearch.of(call.function(), wanted))
+              : new SearchCall(call.function(), call.type(), arguments);
+      case STRPOS -> new SearchCall(call.function(), call.type(), arguments);
+      case REGEXP_MATCHES, REGEXP_FULL_MATCH, REGEXP_EXTRACT, REGEXP_REPLACE ->
+          new RegexCall(call.function(), call.type(), arguments);
+      case TRY_CAST -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.NULL);
       case DATE_TRUNC ->
           new TimeTruncation(TimeTruncation.unit(call.arguments().getFirst()), arguments.getLast());
       case YEAR,
           QUARTER,
           MONTH,
           DAY,
-          DAY_OF_WEEK,
+          DAY_OF_WEEK, DAY_OF_YEAR, WEEK, ISO_YEAR, MICROSECOND, WHOLE_MONTHS,
           HOUR,
           MINUTE,
           SECOND,
@@ -89,16 +91,6 @@ final class EvaluatorCompiler {
           ADD_MICROSECONDS ->
           new TimeCall(call.function(), call.type(), arguments);
     };
-  }
-
-  private static TextSearch search(Function function, byte[] wanted) {
-    return function == Function.CONTAINS
-        ? TextSearch.contains(wanted)
-        : function == Function.STARTS_WITH
-            ? TextSearch.startsWith(wanted)
-            : function == Function.ENDS_WITH
-                ? TextSearch.endsWith(wanted)
-                : TextSearch.like(wanted);
   }
 
   private static final class InputEvaluator extends Evaluator {
@@ -141,16 +133,18 @@ final class EvaluatorCompiler {
   }
 
   private static final class Conversion extends Evaluator {
+    private final Casts.OnError onError;
     private final Evaluator value;
 
-    Conversion(Evaluator value, Type type) {
+    Conversion(Evaluator value, Type type, Casts.OnError onError) {
       super(type);
+      this.onError = onError;
       this.value = value;
     }
 
     @Override
     public Vector evaluate(Batch batch) {
-      return Casts.cast(value.evaluate(batch), type(), Casts.OnError.FAIL, batch.scratch());
+      return Casts.cast(value.evaluate(batch), type(), onError, batch.scratch());
     }
   }
 

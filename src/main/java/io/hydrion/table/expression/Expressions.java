@@ -248,6 +248,13 @@ public final class Expressions {
     return new Cast(value, type);
   }
 
+  /** A cast that is NULL for the values that the type can't hold. */
+  public static Expression tryCast(Expression value, Type type) {
+    return Casts.exists(value.type(), type)
+        ? call(Function.TRY_CAST, type, List.of(value))
+        : cast(value, type);
+  }
+
   private static Type common(Expression left, Expression right) {
     if (isNullLiteral(left) || isNullLiteral(right)) {
       return isNullLiteral(left) ? right.type() : left.type();
@@ -343,13 +350,16 @@ public final class Expressions {
       }
       case CONCAT -> call(function, Type.TEXT, casted(a, Type.TEXT));
       case REPLACE -> call(function, Type.TEXT, texts(function, a, 3));
-      case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE -> {
-        if (!(checked(function, a, 2).get(1) instanceof Literal)) {
-          throw TableException.invalid("%s needs a constant to look for", function);
-        }
-        yield call(function, Type.BOOL, texts(function, a, 2));
-      }
-      case YEAR, QUARTER, MONTH, DAY, DAY_OF_WEEK, HOUR, MINUTE, SECOND ->
+      case LIKE_ESCAPE -> call(function, Type.TEXT, typed(function, a, Type.TEXT, Type.TEXT));
+      case SPLIT_PART -> call(function, Type.TEXT, typed(function, a, Type.TEXT, Type.TEXT, Type.I64));
+      case REGEXP_MATCHES, REGEXP_FULL_MATCH -> regex(function, Type.BOOL, a, Type.TEXT, Type.TEXT, Type.TEXT);
+      case REGEXP_EXTRACT -> regex(function, Type.TEXT, a.size() == 2 ? List.of(a.get(0), a.get(1), literal(0)) : a, Type.TEXT, Type.TEXT, Type.I64, Type.TEXT);
+      case REGEXP_REPLACE -> regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
+      case TRY_CAST -> throw TableException.invalid("TRY_CAST is a function of SQL");
+      case STRPOS -> call(function, Type.I64, texts(function, a, 2));
+      case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE -> call(function, Type.BOOL, texts(function, a, 2));
+      case WHOLE_MONTHS -> call(function, Type.I64, casted(checked(function, a, 2), Type.TIMESTAMP));
+      case YEAR, QUARTER, MONTH, DAY, DAY_OF_YEAR, WEEK, ISO_YEAR, DAY_OF_WEEK, HOUR, MINUTE, SECOND, MICROSECOND ->
           call(
               function,
               Type.I64,
@@ -367,6 +377,28 @@ public final class Expressions {
 
   private static Call call(Function function, Type type, List<Expression> arguments) {
     return new Call(function, List.copyOf(arguments), type);
+  }
+
+  /** The last argument, which has the options, may be left out. */
+  private static Call regex(Function function, Type type, List<Expression> a, Type... types) {
+    List<Expression> all = new ArrayList<>(a);
+    if (all.size() == types.length - 1) {
+      all.add(literal(""));
+    }
+    return call(function, type, typed(function, all, types));
+  }
+
+  /** Arguments that have the given types, or narrower ones. */
+  private static List<Expression> typed(Function function, List<Expression> a, Type... types) {
+    List<Expression> all = new ArrayList<>();
+    for (Expression e : checked(function, a, types.length)) {
+      Type type = types[all.size()];
+      if (!isNullLiteral(e) && !Casts.isLossless(e.type(), type)) {
+        refuse(function, a);
+      }
+      all.add(cast(e, type));
+    }
+    return all;
   }
 
   /** Sums, differences and remainders: both sides of one type, with dates as days. */

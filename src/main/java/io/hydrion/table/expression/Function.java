@@ -41,7 +41,22 @@ public enum Function {
   CONCAT,
   /** Takes a string, a search string and its replacement. */
   REPLACE,
-  /** Takes a string and a constant, as do the following functions. */
+  /** Takes a string, a separator and a 1-based number; a negative one counts from the end. */
+  SPLIT_PART,
+  /** Takes a pattern of LIKE and its escape character or ''; gives one whose escape is a backslash. */
+  LIKE_ESCAPE,
+  /** Takes a string, a regular expression and options, as does the next function. */
+  REGEXP_MATCHES,
+  REGEXP_FULL_MATCH,
+  /** Takes a string, a regular expression, the number of a group, and options. */
+  REGEXP_EXTRACT,
+  /** Takes a string, a regular expression, a replacement and options. */
+  REGEXP_REPLACE,
+  /** A cast to the type of the call that is NULL where a cast would fail. */
+  TRY_CAST,
+  /** The 1-based position of the second string in the first, or 0. */
+  STRPOS,
+  /** Takes a string and what to look for in it, as do the following functions. */
   CONTAINS,
   STARTS_WITH,
   ENDS_WITH,
@@ -51,12 +66,21 @@ public enum Function {
   QUARTER,
   MONTH,
   DAY,
+  DAY_OF_YEAR,
+  /** The week of ISO 8601. */
+  WEEK,
+  /** The year to which that week belongs. */
+  ISO_YEAR,
   /** Monday is 1. */
   DAY_OF_WEEK,
   HOUR,
   MINUTE,
   /** Whole seconds. */
   SECOND,
+  /** Since the start of the minute. */
+  MICROSECOND,
+  /** How many whole months pass from one time to another. */
+  WHOLE_MONTHS,
   /**
    * Takes a constant unit such as 'month' and a time; gives the TIMESTAMP at which that unit began.
    */

@@ -31,19 +31,12 @@ final class TextCall extends Evaluator {
 
   @Override
   public Vector evaluate(Batch batch) {
-    Vector[] values = new Vector[arguments.size()];
-    for (int i = 0; i < values.length; i++) {
-      values[i] = arguments.get(i).evaluate(batch);
-    }
+    Vector[] values = evaluateAll(arguments, batch);
     ColumnBuilder to = new ColumnBuilder(Type.TEXT, batch.scratch().texts());
     for (int row = 0; row < batch.size(); row++) {
-      boolean isNull = false;
-      for (Vector value : values) {
-        isNull |= value.isNull(row);
-      }
       if (function == Function.CONCAT) {
         concat(values, row, to);
-      } else if (isNull) {
+      } else if (isAnyNull(values, row)) {
         to.appendNull();
       } else {
         StringPool pool = values[0].pool();
@@ -74,6 +67,8 @@ final class TextCall extends Evaluator {
         }
         to.append(a, start, end - start);
       }
+      case SPLIT_PART -> splitPart(a, off, off + len, text(values[1], row), values[2].longs()[row], to);
+      case LIKE_ESCAPE -> likeEscape(a, off, off + len, text(values[1], row), to);
       case REPLACE -> replace(a, off, len, text(values[1], row), text(values[2], row), to);
       default -> {
         byte[] changed = MemoryTracker.allocate(CASE_COPIES * len, () -> changeCase(a, off, len));
@@ -102,6 +97,42 @@ final class TextCall extends Evaluator {
     long length = first < 1 ? Math.max(0, count + Math.max(first, -Integer.MAX_VALUE) - 1) : count;
     int start = Utf8.skip(a, off, off + len, before);
     to.append(a, start, Utf8.skip(a, start, off + len, length) - start);
+  }
+
+  /** An empty separator splits a text into its characters. A part that is missing is empty. */
+  private static void splitPart(byte[] a, int off, int end, byte[] separator, long n, ColumnBuilder to) {
+    long wanted = n;
+    for (int at = off; n < 0 && at <= end; at = partEnd(a, at, end, separator) + separator.length) {
+      wanted += at == off ? 2 : 1;
+      if (separator.length == 0 && Utf8.skip(a, at, end, 1) == end) {
+        break;
+      }
+    }
+    int start = off;
+    for (long part = 1; part < wanted && start < end; part++) {
+      start = Math.min(end, partEnd(a, start, end, separator) + separator.length);
+    }
+    to.append(a, start, wanted < 1 ? 0 : partEnd(a, start, end, separator) - start);
+  }
+
+  private static int partEnd(byte[] a, int start, int end, byte[] separator) {
+    int at = separator.length == 0 ? Utf8.skip(a, start, end, 1) : TextSearch.indexOf(a, start, end, separator);
+    return at < 0 ? end : at;
+  }
+
+  private static void likeEscape(byte[] a, int off, int end, byte[] escape, ColumnBuilder to) {
+    if (Utf8.length(escape, 0, escape.length) > 1) {
+      throw TableException.invalid("ESCAPE takes one character");
+    }
+    byte[] backslash = {'\\'};
+    to.appendValue(Bytes.EMPTY);
+    for (int at = off; at < end; ) {
+      boolean isEscaped =
+          escape.length > 0 && at + escape.length < end && Bytes.equal(a, at, escape, 0, escape.length);
+      at += isEscaped ? escape.length : 0;
+      to.extendLast(backslash, 0, isEscaped || a[at] == '\\' ? 1 : 0);
+      to.extendLast(a, at++, 1);
+    }
   }
 
   private static void concat(Vector[] values, int row, ColumnBuilder to) {
@@ -151,7 +182,7 @@ final class TextCall extends Evaluator {
     to.append(all, 0, all.length);
   }
 
-  private static void check(long length) {
+  static void check(long length) {
     if (length > LENGTH_MAX) {
       throw TableException.value(
           "a text of %d bytes is too long: %d are allowed", length, LENGTH_MAX);

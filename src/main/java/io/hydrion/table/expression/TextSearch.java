@@ -7,9 +7,22 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Searches a string for a constant, or matches it against a LIKE pattern. */
+/** Searches a string for another, or matches it against a LIKE pattern. */
 interface TextSearch {
+  /** The longest pattern of LIKE, each of whose parts becomes an array. */
+  int PATTERN_MAX = 1 << 16;
+
   boolean matches(byte[] text, int off, int len);
+
+  /** The search of CONTAINS, STARTS_WITH, ENDS_WITH or LIKE. */
+  static TextSearch of(Function function, byte[] wanted) {
+    return switch (function) {
+      case CONTAINS -> contains(wanted);
+      case STARTS_WITH -> startsWith(wanted);
+      case ENDS_WITH -> endsWith(wanted);
+      default -> like(wanted);
+    };
+  }
 
   static TextSearch contains(byte[] wanted) {
     return (text, off, len) -> indexOf(text, off, off + len, wanted) >= 0;
@@ -26,6 +39,9 @@ interface TextSearch {
 
   /** Patterns without _ and \\ are sequences of literals, and need no matcher. */
   static TextSearch like(byte[] pattern) {
+    if (pattern.length > PATTERN_MAX) {
+      throw TableException.invalid("a pattern of LIKE has at most %d bytes", PATTERN_MAX);
+    }
     List<byte[]> parts = new ArrayList<>();
     int start = 0;
     boolean plain = true;

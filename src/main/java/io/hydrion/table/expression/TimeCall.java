@@ -1,5 +1,8 @@
 package io.hydrion.table.expression;
 
+import java.time.temporal.IsoFields;
+import java.time.temporal.ChronoField;
+import java.time.LocalDateTime;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Times;
 import io.hydrion.table.data.Type;
@@ -42,7 +45,7 @@ final class TimeCall extends Evaluator {
               ? 0
               : arguments.size() == 1
                   ? field(day, rest)
-                  : shift(day, rest, shifts.longs()[i], isDate);
+                  : function == Function.WHOLE_MONTHS ? wholeMonths(time, shifts.longs()[i]) : shift(day, rest, shifts.longs()[i], isDate);
     }
     return Vector.ofLongs(type(), batch.size(), to, nulls);
   }
@@ -53,12 +56,27 @@ final class TimeCall extends Evaluator {
       case QUARTER -> (LocalDate.ofEpochDay(day).getMonthValue() + 2) / 3;
       case MONTH -> LocalDate.ofEpochDay(day).getMonthValue();
       case DAY -> LocalDate.ofEpochDay(day).getDayOfMonth();
+      case DAY_OF_YEAR -> LocalDate.ofEpochDay(day).getDayOfYear();
+      case WEEK -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_OF_WEEK_BASED_YEAR);
+      case ISO_YEAR -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_BASED_YEAR);
+      case MICROSECOND -> us % MINUTE_US;
       // 1970-01-01 was a Thursday.
       case DAY_OF_WEEK -> Math.floorMod(day + 3, 7) + 1;
       case HOUR -> us / HOUR_US;
       case MINUTE -> us / MINUTE_US % 60;
       default -> us / SECOND_US % 60;
     };
+  }
+
+  /** The most months that can be added to the earlier time without passing the later one. */
+  private static long wholeMonths(long from, long to) {
+    if (from > to) {
+      return -wholeMonths(to, from);
+    }
+    LocalDateTime start = Times.dateTime(from);
+    LocalDateTime end = Times.dateTime(to);
+    long months = end.getLong(ChronoField.PROLEPTIC_MONTH) - start.getLong(ChronoField.PROLEPTIC_MONTH);
+    return start.plusMonths(months).isAfter(end) ? months - 1 : months;
   }
 
   private long shift(long day, long us, long by, boolean isDate) {

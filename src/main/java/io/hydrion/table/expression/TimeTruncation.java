@@ -22,7 +22,9 @@ final class TimeTruncation extends Evaluator {
     DAY,
     HOUR,
     MINUTE,
-    SECOND
+    SECOND,
+    MILLISECOND,
+    MICROSECOND
   }
 
   private final Unit unit;
@@ -66,6 +68,8 @@ final class TimeTruncation extends Evaluator {
       case HOUR -> floor(us, TimeUnit.HOURS);
       case MINUTE -> floor(us, TimeUnit.MINUTES);
       case SECOND -> floor(us, TimeUnit.SECONDS);
+      case MILLISECOND -> floor(us, TimeUnit.MILLISECONDS);
+      case MICROSECOND -> us;
     };
   }
 

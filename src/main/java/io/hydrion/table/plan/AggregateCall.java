@@ -1,5 +1,7 @@
 package io.hydrion.table.plan;
 
+import java.util.stream.Stream;
+import java.util.List;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
@@ -13,8 +15,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param argument null for COUNT of rows
  * @param distinct whether equal values count once
+ * @param parameter the fraction of a percentile as an F64, the separator of STRING_AGG, or null
+ * @param order the order of the values, for the functions with a parameter; a percentile's is by its argument
  */
-public record AggregateCall(Kind kind, @Nullable Expression argument, boolean distinct) {
+public record AggregateCall(Kind kind, @Nullable Expression argument, boolean distinct, Expression.@Nullable Literal parameter, List<SortKey> order) {
   /** The aggregate functions. */
   public enum Kind {
     COUNT,
@@ -24,6 +28,14 @@ public record AggregateCall(Kind kind, @Nullable Expression argument, boolean di
     MAX,
     /** Always F64. */
     AVG,
+    /** Of F64 values, as are the next two. NULL for a single value. */
+    VAR_SAMP,
+    VAR_POP,
+    /** Interpolates between the two nearest values. */
+    PERCENTILE_CONT,
+    /** The first value with which the fraction is reached. */
+    PERCENTILE_DISC,
+    STRING_AGG,
     /** The value of the only row, even if it is NULL; more than one row is an error. */
     SINGLE
   }
@@ -35,8 +47,17 @@ public record AggregateCall(Kind kind, @Nullable Expression argument, boolean di
     }
   }
 
+  public AggregateCall(Kind kind, @Nullable Expression argument, boolean distinct) {
+    this(kind, argument, distinct, null, List.of());
+  }
+
   private static boolean isWrong(Kind kind, Type type) {
-    return (kind == Kind.SUM || kind == Kind.AVG) && !type.isNumber();
+    return switch (kind) {
+      case SUM, AVG -> !type.isNumber();
+      case VAR_SAMP, VAR_POP, PERCENTILE_CONT -> !type.equals(Type.F64);
+      case STRING_AGG -> !type.equals(Type.TEXT);
+      case COUNT, MIN, MAX, SINGLE, PERCENTILE_DISC -> false;
+    };
   }
 
   public static AggregateCall count() {
@@ -49,7 +70,13 @@ public record AggregateCall(Kind kind, @Nullable Expression argument, boolean di
 
   /** The same with another argument. */
   public AggregateCall map(UnaryOperator<Expression> by) {
-    return argument == null ? this : new AggregateCall(kind, by.apply(argument), distinct);
+    List<SortKey> keys = order.stream().map(key -> key.map(by)).toList();
+    return argument == null ? this : new AggregateCall(kind, by.apply(argument), distinct, parameter, keys);
+  }
+
+  /** What is evaluated for each row: the argument, if any, and then the keys of the order. */
+  public List<Expression> arguments() {
+    return Stream.concat(Stream.ofNullable(argument), order.stream().map(SortKey::value)).toList();
   }
 
   /** The argument of a function that has one. */
@@ -64,8 +91,8 @@ public record AggregateCall(Kind kind, @Nullable Expression argument, boolean di
     Type of = argument.type();
     return switch (kind) {
       case COUNT -> Type.I64;
-      case MIN, MAX, SINGLE -> of;
-      case AVG -> Type.F64;
+      case MIN, MAX, SINGLE, PERCENTILE_DISC, STRING_AGG -> of;
+      case AVG, VAR_SAMP, VAR_POP, PERCENTILE_CONT -> Type.F64;
       case SUM ->
           of.isInteger()
               ? Type.I64

@@ -178,9 +178,7 @@ final class ColumnPruner {
       if (kept && i >= keys) {
         AggregateCall call = aggregate.calls().get(i - keys);
         calls.add(call);
-        if (call.argument() != null) {
-          used.add(call.argument());
-        }
+        used.addAll(call.arguments());
       }
     }
     Pruned input = prune(aggregate.input(), wanted(used));

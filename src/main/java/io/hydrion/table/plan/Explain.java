@@ -96,7 +96,7 @@ public final class Explain {
 
   private static String call(AggregateCall call, List<Field> fields) {
     String argument = call.argument() == null ? "*" : text(call.argument(), fields);
-    return call.kind() + "(" + (call.distinct() ? "DISTINCT " : "") + argument + ")";
+    return call.kind() + "(" + (call.distinct() ? "DISTINCT " : "") + argument + (call.parameter() == null ? "" : ", " + text(call.parameter())) + (call.order().isEmpty() ? "" : " in order of " + order(call.order(), fields)) + ")";
   }
 
   private static String window(Window window) {
@@ -112,7 +112,9 @@ public final class Explain {
                     + (row.distance() < 0 ? "" : "+")
                     + row.distance();
             case WindowCall.Running running ->
-                call(running.call(), fields) + " up to " + running.frame();
+                call(running.call(), fields) + frame(running.frame(), fields);
+            case WindowCall.Tile tile -> "NTILE(" + tile.tiles() + ")";
+            case WindowCall.Nth nth -> text(nth.value(), fields) + (nth.ignoresNulls() ? " of value " : " of row ") + nth.place() + frame(nth.frame(), fields);
           };
       parts.add(call + " AS " + window.names().get(i));
     }
@@ -121,6 +123,18 @@ public final class Explain {
         + String.join(", ", parts)
         + (by.isEmpty() ? "" : " by " + String.join(", ", by))
         + (window.order().isEmpty() ? "" : " in order of " + order(window.order(), fields));
+  }
+
+  private static String frame(Frame frame, List<Field> fields) {
+    return " from " + bound(frame.start(), fields) + " up to " + bound(frame.end(), fields);
+  }
+
+  private static String bound(Frame.Bound bound, List<Field> fields) {
+    return switch (bound) {
+      case Frame.Edge edge -> edge.name();
+      case Frame.Offset offset -> "row " + (offset.rows() < 0 ? "" : "+") + offset.rows();
+      case Frame.Value value -> text(value.limit(), fields);
+    };
   }
 
   private static String order(List<SortKey> keys, List<Field> fields) {

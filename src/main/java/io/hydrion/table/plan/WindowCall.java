@@ -5,6 +5,7 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /** A value for each row that depends on the other rows of its partition, and on their order. */
 public sealed interface WindowCall {
@@ -16,17 +17,21 @@ public sealed interface WindowCall {
   /** The same with other arguments. */
   WindowCall map(UnaryOperator<Expression> by);
 
-  /** The 1-based position of a row. */
+  /** The position of a row, from 1 or as a share. */
   enum Rank implements WindowCall {
     ROW_NUMBER,
     /** The position of the row's first peer in the sort order. */
     RANK,
     /** The same, as if equal rows were one. */
-    DENSE_RANK;
+    DENSE_RANK,
+    /** The share of the other rows that come before the row's first peer. */
+    PERCENT_RANK,
+    /** The share of the rows that come no later than the row's last peer. */
+    CUME_DIST;
 
     @Override
     public Type type() {
-      return Type.I64;
+      return this == PERCENT_RANK || this == CUME_DIST ? Type.F64 : Type.I64;
     }
 
     @Override
@@ -69,25 +74,52 @@ public sealed interface WindowCall {
     }
   }
 
-  /** The last row of an aggregate's frame. A frame always starts at the start of the partition. */
-  enum Frame {
-    ROW,
-    /** The row's last peer in the sort order. */
-    PEERS,
-    PARTITION
+  /** The 1-based number of a row's tile, of which the first ones may have one row more. */
+  record Tile(long tiles) implements WindowCall {
+    @Override
+    public Type type() {
+      return Type.I64;
+    }
+
+    @Override
+    public List<Expression> arguments() {
+      return List.of();
+    }
+
+    @Override
+    public WindowCall map(UnaryOperator<Expression> by) {
+      return this;
+    }
   }
 
-  /** An aggregate of the rows up to the end of a frame. */
+  /**
+   * The value of a row of the frame, or NULL.
+   *
+   * @param place 1 for the first row, -1 for the last
+   */
+  record Nth(Expression value, long place, boolean ignoresNulls, Frame frame)
+      implements WindowCall {
+    @Override
+    public Type type() {
+      return value.type();
+    }
+
+    @Override
+    public List<Expression> arguments() {
+      return Stream.concat(frame.arguments().stream(), Stream.of(value)).toList();
+    }
+
+    @Override
+    public WindowCall map(UnaryOperator<Expression> by) {
+      return new Nth(by.apply(value), place, ignoresNulls, frame.map(by));
+    }
+  }
+
+  /** An aggregate of the rows of a frame. */
   record Running(AggregateCall call, Frame frame) implements WindowCall {
     public Running {
-      boolean canRun =
-          switch (call.kind()) {
-            case COUNT, SUM, MIN, MAX -> !call.distinct();
-            case AVG, SINGLE -> false;
-          };
-      if (frame != Frame.PARTITION && !canRun) {
-        throw TableException.invalid(
-            "%s%s can't be computed up to a row", call.kind(), call.distinct() ? " DISTINCT" : "");
+      if (!call.order().isEmpty()) {
+        throw TableException.invalid("%s of a frame can't have an order of its own", call.kind());
       }
     }
 
@@ -98,12 +130,12 @@ public sealed interface WindowCall {
 
     @Override
     public List<Expression> arguments() {
-      return call.argument() == null ? List.of() : List.of(call.argument());
+      return Stream.concat(frame.arguments().stream(), call.arguments().stream()).toList();
     }
 
     @Override
     public WindowCall map(UnaryOperator<Expression> by) {
-      return new Running(call.map(by), frame);
+      return new Running(call.map(by), frame.map(by));
     }
   }
 }

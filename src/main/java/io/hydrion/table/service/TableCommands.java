@@ -355,7 +355,8 @@ public final class TableCommands {
       TableReplies.copy(reply, out);
       return true;
     } catch (TableException e) {
-      if (e.reason() != TableException.Reason.MEMORY) {
+      if (e.reason() != TableException.Reason.MEMORY
+          && e.reason() != TableException.Reason.TIMEOUT) {
         throw e;
       }
       return false;
@@ -497,7 +498,7 @@ public final class TableCommands {
     }
 
     Plan plan(TableStages stages, Map<String, Plan> scans, Query query) {
-      return stages.plan(Objects.requireNonNull(scans.get(first)), scans, query::check);
+      return stages.plan(Objects.requireNonNull(scans.get(first)), scans, query);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.hydrion.table.service;
 
 import io.hydrion.execution.Request;
+import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.Input;
@@ -42,8 +43,8 @@ final class TableStages {
 
   /** A statement of SQL, whose rows come in place of the first table's. */
   private record Statement(String text, List<String> parameters) {
-    Plan plan(List<Plan.Scan> tables, Runnable check) {
-      return Sql.plan(text, tables, parameters, check);
+    Plan plan(List<Plan.Scan> tables, Query query) {
+      return Sql.plan(text, tables, parameters, query.now(), query::check);
     }
   }
 
@@ -145,10 +146,9 @@ final class TableStages {
    * What the stages make of the first table.
    *
    * @param tables scans by their keys
-   * @param check stops the planning by an exception
    */
-  Plan plan(Plan table, Map<String, Plan> tables, Runnable check) {
-    Plan plan = first == null ? table : first.plan(scans(tables), check);
+  Plan plan(Plan table, Map<String, Plan> tables, Query query) {
+    Plan plan = first == null ? table : first.plan(scans(tables), query);
     for (Stage stage : stages) {
       plan = stage.apply(plan, tables);
     }

@@ -1,10 +1,14 @@
 package io.hydrion.table.sql;
 
+import static org.apache.calcite.sql.type.SqlTypeName.BIGINT;
+import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
+import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
+
 import io.hydrion.table.data.TableException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexNode;
@@ -16,7 +20,6 @@ import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlIdentifier;
-import org.apache.calcite.sql.SqlIntervalLiteral;
 import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
@@ -26,19 +29,24 @@ import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.SqlOperatorTable;
 import org.apache.calcite.sql.SqlSyntax;
 import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.fun.SqlFirstLastValueAggFunction;
 import org.apache.calcite.sql.fun.SqlLeadLagAggFunction;
 import org.apache.calcite.sql.fun.SqlLibraryOperators;
+import org.apache.calcite.sql.fun.SqlNthValueAggFunction;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.InferTypes;
 import org.apache.calcite.sql.type.OperandTypes;
 import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlOperandTypeInference;
 import org.apache.calcite.sql.type.SqlReturnTypeInference;
 import org.apache.calcite.sql.type.SqlTypeFamily;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeTransforms;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlNameMatcher;
+import org.apache.calcite.sql.validate.SqlValidator;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
 import org.apache.calcite.sql2rel.SqlRexContext;
 import org.apache.calcite.sql2rel.SqlRexConvertlet;
 import org.apache.calcite.sql2rel.StandardConvertletTable;
@@ -76,21 +84,20 @@ final class Operators implements SqlOperatorTable {
   private static final Set<String> DATE_UNITS = Set.of("YEAR", "QUARTER", "MONTH", "WEEK", "DAY");
 
   /** Calcite's own forms of these two count milliseconds. The unit is a string. */
-  private static final SqlOperator TIMESTAMPADD =
-      SqlBasicFunction.create(
-          "TIMESTAMPADD",
-          ReturnTypes.cascade(Operators::shiftedType, SqlTypeTransforms.TO_NULLABLE),
-          OperandTypes.family(
-              SqlTypeFamily.CHARACTER, SqlTypeFamily.INTEGER, SqlTypeFamily.DATETIME));
+  static final SqlOperator TIMESTAMPADD =
+      function("TIMESTAMPADD", Operators::shiftedType, 3, VARCHAR, BIGINT, TIMESTAMP);
 
-  private static final SqlOperator TIMESTAMPDIFF =
-      SqlBasicFunction.create(
-          "TIMESTAMPDIFF",
-          ReturnTypes.BIGINT_NULLABLE,
-          OperandTypes.family(
-              SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME, SqlTypeFamily.DATETIME));
+  static final SqlOperator TIMESTAMPDIFF = difference("TIMESTAMPDIFF");
 
-  private static final Pattern BELOW_MILLISECONDS = Pattern.compile("\\.\\d{3}0*[1-9]");
+  static final SqlOperator DATE_PART =
+      function("DATE_PART", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
+
+  /** Takes a value, and a NULL of the target type. */
+  static final SqlOperator TRY_CAST =
+      SqlBasicFunction.create(
+          "$TRY_CAST",
+          ReturnTypes.ARG1.andThen(SqlTypeTransforms.FORCE_NULLABLE),
+          OperandTypes.ANY_ANY);
 
   private static final List<SqlOperator> OWN =
       List.of(
@@ -101,6 +108,24 @@ final class Operators implements SqlOperatorTable {
           DATE_TRUNC,
           TIMESTAMPADD,
           TIMESTAMPDIFF,
+          difference("DATE_DIFF"),
+          difference("DATEDIFF"),
+          DATE_PART,
+          TRY_CAST,
+          function("NOW", ReturnTypes.TIMESTAMP, 0),
+          function("LAST_DAY", ReturnTypes.DATE, 1, TIMESTAMP),
+          function("STRLEN", ReturnTypes.BIGINT, 1, VARCHAR),
+          function("STRPOS", ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR),
+          function("CONTAINS", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR),
+          function("SPLIT_PART", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, BIGINT),
+          function("REGEXP_MATCHES", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_LIKE", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_FULL_MATCH", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_EXTRACT", ReturnTypes.VARCHAR, 2, VARCHAR, VARCHAR, BIGINT, VARCHAR),
+          function("REGEXP_REPLACE", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, VARCHAR, VARCHAR),
+          edge(SqlKind.FIRST_VALUE),
+          edge(SqlKind.LAST_VALUE),
+          nth(),
           neighbour(SqlKind.LAG),
           neighbour(SqlKind.LEAD),
           extreme("GREATEST"),
@@ -120,10 +145,92 @@ final class Operators implements SqlOperatorTable {
               ReturnTypes.VARCHAR_NULLABLE,
               OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER));
 
+  /** A function that is NULL when an argument is. Those after the required ones may be left out. */
+  private static SqlOperator function(
+      String name, SqlReturnTypeInference type, int required, SqlTypeName... operands) {
+    List<SqlTypeFamily> families = new ArrayList<>();
+    for (SqlTypeName operand : operands) {
+      families.add(
+          operand == VARCHAR
+              ? SqlTypeFamily.CHARACTER
+              : operand == BIGINT ? SqlTypeFamily.NUMERIC : SqlTypeFamily.DATETIME);
+    }
+    return SqlBasicFunction.create(
+            name,
+            type.andThen(SqlTypeTransforms.TO_NULLABLE),
+            OperandTypes.family(families, i -> i >= required))
+        .withOperandTypeInference(parameters(List.of(operands)));
+  }
+
+  /** The types that placeholders get as the arguments of a function. */
+  static SqlOperandTypeInference parameters(List<SqlTypeName> types) {
+    return (call, result, inferred) -> {
+      for (int i = 0; i < Math.min(inferred.length, types.size()); i++) {
+        inferred[i] = call.getTypeFactory().createSqlType(types.get(i));
+      }
+    };
+  }
+
+  private static SqlOperator difference(String name) {
+    return function(name, ReturnTypes.BIGINT, 3, VARCHAR, TIMESTAMP, TIMESTAMP);
+  }
+
+  private static RelDataType fieldType(SqlOperatorBinding call) {
+    boolean isEpoch = TimeFunctions.unit(constantUnit(call)).equals("EPOCH");
+    return call.getTypeFactory().createSqlType(isEpoch ? SqlTypeName.DOUBLE : BIGINT);
+  }
+
+  private static String constantUnit(SqlOperatorBinding call) {
+    String unit =
+        call.isOperandLiteral(0, false) ? call.getOperandLiteralValue(0, String.class) : null;
+    if (unit == null) {
+      throw TableException.invalid("the unit must be a constant");
+    }
+    return unit;
+  }
+
+  /** Calcite believes that most frames are never empty. */
+  private static SqlOperator edge(SqlKind kind) {
+    return new SqlFirstLastValueAggFunction(kind) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
+
+  private static SqlOperator nth() {
+    return new SqlNthValueAggFunction(SqlKind.NTH_VALUE) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
+
+  /** A sum or difference of dates and days, which Calcite's operators refuse. */
+  static SqlOperator ofDates(SqlOperator standard, SqlTypeName type) {
+    return new SqlBinaryOperator(
+        standard.getName(),
+        SqlKind.OTHER,
+        standard.getLeftPrec(),
+        true,
+        ReturnTypes.explicit(type).andThen(SqlTypeTransforms.TO_NULLABLE),
+        null,
+        OperandTypes.ANY_ANY) {
+      /** Does not look up the name, which is that of the standard operator. */
+      @Override
+      public RelDataType deriveType(SqlValidator validator, SqlValidatorScope scope, SqlCall call) {
+        call.getOperandList().forEach(operand -> validator.deriveType(scope, operand));
+        return validateOperands(validator, scope, call);
+      }
+    };
+  }
+
   private static RelDataType shiftedType(SqlOperatorBinding call) {
-    return DATE_UNITS.contains(call.getOperandLiteralValue(0, String.class))
+    return DATE_UNITS.contains(TimeFunctions.unit(constantUnit(call)))
         ? call.getOperandType(2)
-        : call.getTypeFactory().createSqlType(SqlTypeName.TIMESTAMP);
+        : call.getTypeFactory().createSqlType(TIMESTAMP);
   }
 
   /** Calcite believes that LAG and LEAD with a default are never NULL. */
@@ -160,7 +267,7 @@ final class Operators implements SqlOperatorTable {
       SqlSyntax syntax,
       List<SqlOperator> found,
       SqlNameMatcher matcher) {
-    for (SqlOperator operator : OWN) {
+    for (SqlOperator operator : own().toList()) {
       if (name.isSimple() && operator.getName().equalsIgnoreCase(name.getSimple())) {
         found.add(operator);
         return;
@@ -171,11 +278,16 @@ final class Operators implements SqlOperatorTable {
 
   @Override
   public List<SqlOperator> getOperatorList() {
-    return Stream.concat(OWN.stream(), SqlStdOperatorTable.instance().getOperatorList().stream())
-        .toList();
+    return Stream.concat(own(), SqlStdOperatorTable.instance().getOperatorList().stream()).toList();
   }
 
-  /** Gives a parsed call our operator, and removes the length from the string type of a cast. */
+  private static Stream<SqlOperator> own() {
+    return Stream.concat(OWN.stream(), Aggregates.OWN.stream());
+  }
+
+  /**
+   * Gives a parsed call our operator, and the type of a cast its standard name, without a length.
+   */
   static void adapt(SqlBasicCall call) {
     if (call.getOperator().equals(SqlStdOperatorTable.DIVIDE)) {
       call.setOperator(DIVIDE);
@@ -191,10 +303,20 @@ final class Operators implements SqlOperatorTable {
       nameUnit(call, TIMESTAMPADD);
     } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_DIFF)) {
       nameUnit(call, TIMESTAMPDIFF);
+    } else if (call.getKind() == SqlKind.OVER && call.operand(0) instanceof SqlBasicCall function) {
+      String name = function.getOperator().getName().toUpperCase(Locale.ROOT);
+      if (Set.of("SUM", "AVG", "MIN", "MAX").contains(name)) {
+        function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
+      }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
       SqlTypeName name =
           switch (type.getTypeName().toString().toUpperCase(Locale.ROOT)) {
-            case "CHAR", "VARCHAR", "TEXT" -> SqlTypeName.VARCHAR;
+            case "CHAR", "VARCHAR", "TEXT", "STRING" -> VARCHAR;
+            case "BOOL" -> SqlTypeName.BOOLEAN;
+            case "I32", "INT4" -> SqlTypeName.INTEGER;
+            case "I64", "INT8" -> BIGINT;
+            case "F32", "FLOAT4" -> SqlTypeName.REAL;
+            case "F64", "FLOAT8" -> SqlTypeName.DOUBLE;
             case "BINARY", "VARBINARY", "BYTES" -> SqlTypeName.VARBINARY;
             default -> null;
           };
@@ -207,17 +329,14 @@ final class Operators implements SqlOperatorTable {
 
   private static void nameUnit(SqlBasicCall call, SqlOperator operator) {
     SqlIntervalQualifier unit = call.operand(0);
-    String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
-    name = name.toUpperCase(Locale.ROOT).replace("SQL_TSI_", "");
     call.setOperator(operator);
-    call.setOperand(0, SqlLiteral.createCharString(name, unit.getParserPosition()));
+    call.setOperand(0, SqlLiteral.createCharString(unit(unit), unit.getParserPosition()));
   }
 
-  /** Refuses an interval with digits that Calcite would drop. */
-  static void check(SqlIntervalLiteral interval) {
-    if (BELOW_MILLISECONDS.matcher(String.valueOf(interval.getValue())).find()) {
-      throw TableException.invalid("an interval has whole milliseconds: use TIMESTAMPADD");
-    }
+  /** The name of a qualifier's first unit. */
+  static String unit(SqlIntervalQualifier unit) {
+    String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
+    return name.toUpperCase(Locale.ROOT).replace("SQL_TSI_", "");
   }
 
   /** Whether a call is one of the five binary operators of arithmetic. */

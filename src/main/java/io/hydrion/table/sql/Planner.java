@@ -43,7 +43,6 @@ import org.apache.calcite.runtime.CalciteContextException;
 import org.apache.calcite.schema.impl.AbstractTable;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
-import org.apache.calcite.sql.SqlIntervalLiteral;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
@@ -75,7 +74,7 @@ final class Planner {
 
   private static final SqlParser.Config PARSER =
       SqlParser.config()
-          .withParserFactory(SqlBabelParserImpl.FACTORY)
+          .withParserFactory(Tokens::parser)
           .withUnquotedCasing(Casing.UNCHANGED)
           .withQuotedCasing(Casing.UNCHANGED)
           .withConformance(CONFORMANCE);
@@ -251,8 +250,9 @@ final class Planner {
     }
     if (node instanceof SqlBasicCall call) {
       Operators.adapt(call);
-    } else if (node instanceof SqlIntervalLiteral interval) {
-      Operators.check(interval);
+    }
+    if (node != null) {
+      Rewrites.partsOf(node);
     }
     List<? extends @Nullable SqlNode> parts =
         node instanceof SqlCall call
@@ -355,14 +355,8 @@ final class Planner {
   private static SqlNode parse(String text) throws SqlParseException {
     String stripped = text.stripTrailing();
     String query = stripped.endsWith(";") ? stripped.substring(0, stripped.length() - 1) : text;
-    try {
-      return SqlParser.create(query, PARSER).parseQuery();
-    } catch (SqlParseException e) {
-      if (e.getCause() instanceof IndexOutOfBoundsException) { // the text has no tokens
-        throw TableException.invalid("there is no query");
-      }
-      throw e;
-    }
+    // The lexer fails on a text without characters.
+    return SqlParser.create(query + " ", PARSER).parseQuery();
   }
 
   private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
@@ -442,12 +436,13 @@ final class Planner {
     }
 
     @Override
-    public Plan plan(Map<String, Scan> tables, List<String> parameters) {
+    public Plan plan(Map<String, Scan> tables, List<String> parameters, long now) {
       if (parameters.size() != wanted) {
         throw TableException.invalid(
             "the statement has %d parameters, not %d", wanted, parameters.size());
       }
-      return new Relations(new HashMap<>(tables), new Scalars(builder, parameters)).translate(plan);
+      return new Relations(new HashMap<>(tables), new Scalars(builder, parameters, now))
+          .translate(plan);
     }
   }
 }

@@ -9,20 +9,23 @@ import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.Branch;
 import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.expression.Function;
 import io.hydrion.table.expression.Rewriter;
 import io.hydrion.table.plan.AggregateCall;
 import io.hydrion.table.plan.Field;
+import io.hydrion.table.plan.Frame;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.table.plan.WindowCall;
-import io.hydrion.table.plan.WindowCall.Frame;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.apache.calcite.rel.RelCollation;
+import org.apache.calcite.rel.RelCollations;
 import org.apache.calcite.rel.RelFieldCollation;
 import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.core.Aggregate;
@@ -38,9 +41,10 @@ import org.apache.calcite.rel.core.Window;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexWindowBound;
 import org.apache.calcite.rex.RexWindowExclusion;
-import org.apache.calcite.sql.SqlAggFunction;
 import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.util.ImmutableBitSet;
 
 /** Turns Calcite's relational operators into ours. */
@@ -211,47 +215,44 @@ final class Relations {
         columns.add(Expressions.literal(missing));
         continue;
       }
-      AggregateCall ours = call(call, input);
+      // Without rows, the constants and the order of a call are lost, and don't matter.
+      boolean isEmpty = aggregate.getInput() instanceof Values values && values.tuples.isEmpty();
+      AggregateCall ours =
+          call(
+              isEmpty && call.getArgList().size() > 1
+                  ? call.withArgList(call.getArgList().subList(0, 1))
+                      .withCollation(RelCollations.EMPTY)
+                  : call,
+              input);
       Expression value = new Expression.Input(group.cardinality() + calls.size(), ours.type());
       calls.add(ours);
       used.add(name);
-      columns.add(call.getAggregation().getKind() == SqlKind.SUM0 ? orZero(value) : value);
+      columns.add(Aggregates.result(call.getAggregation(), value));
     }
     Plan groups = new Plan.Aggregate(input, keys, calls, used);
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 
-  private static Expression orZero(Expression sum) {
-    return Expressions.coalesce(List.of(sum, Expressions.cast(Expressions.literal(0), sum.type())));
-  }
-
-  private AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
-    AggregateCall.Kind kind = kind(call.getAggregation());
-    if (call.getArgList().size() > 1 || !call.getCollation().getFieldCollations().isEmpty()) {
-      throw Scalars.unsupported(call.toString());
+  private static AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
+    List<Expression> a = new ArrayList<>();
+    call.getArgList().forEach(column -> a.add(input.column(column)));
+    List<SortKey> order = keys(call.getCollation(), input);
+    List<Expression> sources =
+        input instanceof Plan.Project project ? project.expressions() : input.columns();
+    if (call.isDistinct()
+        && call.getCollation().getKeys().stream()
+            .anyMatch(key -> !sources.get(key).equals(sources.get(call.getArgList().getFirst())))) {
+      throw TableException.invalid(
+          "an aggregate with DISTINCT can only be ordered by its argument");
     }
-    Expression argument =
-        call.getArgList().isEmpty() ? null : input.column(call.getArgList().getFirst());
     if (call.hasFilter()) {
-      Expression counted = argument == null ? Expressions.literal(1) : argument;
-      argument =
+      Expression counted = a.isEmpty() ? Expressions.literal(1) : a.removeFirst();
+      a.addFirst(
           Expressions.choose(
               List.of(new Branch(input.column(call.filterArg), counted)),
-              new Literal(counted.type(), null));
+              new Literal(counted.type(), null)));
     }
-    return new AggregateCall(kind, argument, call.isDistinct() && argument != null);
-  }
-
-  private static AggregateCall.Kind kind(SqlAggFunction function) {
-    return switch (function.getKind()) {
-      case COUNT -> AggregateCall.Kind.COUNT;
-      case SUM, SUM0 -> AggregateCall.Kind.SUM;
-      case MIN, ANY_VALUE -> AggregateCall.Kind.MIN;
-      case MAX -> AggregateCall.Kind.MAX;
-      case AVG -> AggregateCall.Kind.AVG;
-      case SINGLE_VALUE -> AggregateCall.Kind.SINGLE;
-      default -> throw Scalars.unsupported(function.getName());
-    };
+    return Aggregates.call(call.getAggregation(), a, call.isDistinct(), order, input);
   }
 
   // ---- windows
@@ -262,7 +263,7 @@ final class Relations {
     // Calls refer to the input's columns, followed by the constants.
     List<Expression> inputs = new ArrayList<>(plan.columns());
     for (RexLiteral constant : window.constants) {
-      inputs.add(scalars.translate(constant, List.of()));
+      inputs.add(Scalars.literal(constant));
     }
     List<String> names = window.getRowType().getFieldNames();
     List<Expression> columns = new ArrayList<>(plan.columns());
@@ -272,9 +273,9 @@ final class Relations {
       List<WindowCall> calls = new ArrayList<>();
       int first = columns.size();
       for (Window.RexWinAggCall call : group.aggCalls) {
-        WindowCall ours = call(call, group, inputs);
+        WindowCall ours = call(call, group, inputs, plan);
         Expression value = new Expression.Input(columns.size(), ours.type());
-        columns.add(call.getKind() == SqlKind.SUM0 ? orZero(value) : value);
+        columns.add(Aggregates.result(call.getOperator(), value));
         calls.add(ours);
       }
       plan =
@@ -289,27 +290,48 @@ final class Relations {
   }
 
   private static WindowCall call(
-      Window.RexWinAggCall call, Window.Group group, List<Expression> inputs) {
+      Window.RexWinAggCall call, Window.Group group, List<Expression> inputs, Plan input) {
     List<Expression> a = new ArrayList<>();
     for (RexNode operand : call.getOperands()) {
       a.add(inputs.get(((RexInputRef) operand).getIndex()));
     }
-    if (call.ignoreNulls) {
+    boolean isNth = call.isA(Set.of(SqlKind.FIRST_VALUE, SqlKind.LAST_VALUE, SqlKind.NTH_VALUE));
+    if (call.ignoreNulls && !isNth) {
       throw Scalars.unsupported(call + " IGNORE NULLS");
     }
+    if (group.exclude != RexWindowExclusion.EXCLUDE_NO_OTHER) {
+      throw Scalars.unsupported(group.exclude.toString());
+    }
+    Frame frame =
+        new Frame(
+            bound(group.lowerBound, group, inputs, input),
+            bound(group.upperBound, group, inputs, input));
     return switch (call.getKind()) {
       case ROW_NUMBER -> WindowCall.Rank.ROW_NUMBER;
       case RANK -> WindowCall.Rank.RANK;
       case DENSE_RANK -> WindowCall.Rank.DENSE_RANK;
       case LAG -> neighbour(call, a, -1);
       case LEAD -> neighbour(call, a, 1);
-      default -> {
-        AggregateCall.Kind kind = kind((SqlAggFunction) call.getOperator());
-        Expression argument = a.isEmpty() ? null : a.getFirst();
-        yield new WindowCall.Running(
-            new AggregateCall(kind, argument, call.distinct && argument != null), frame(group));
-      }
+      case PERCENT_RANK -> WindowCall.Rank.PERCENT_RANK;
+      case CUME_DIST -> WindowCall.Rank.CUME_DIST;
+      case NTILE -> new WindowCall.Tile(count(a.getFirst(), 1, input));
+      case FIRST_VALUE -> new WindowCall.Nth(a.getFirst(), 1, call.ignoreNulls, frame);
+      case LAST_VALUE -> new WindowCall.Nth(a.getFirst(), -1, call.ignoreNulls, frame);
+      case NTH_VALUE ->
+          new WindowCall.Nth(a.getFirst(), count(a.getLast(), 1, input), call.ignoreNulls, frame);
+      default ->
+          new WindowCall.Running(
+              Aggregates.call(call.getOperator(), a, call.distinct, List.of(), input), frame);
     };
+  }
+
+  private static long count(Expression constant, long least, Plan input) {
+    if (Aggregates.constant(constant, constant.type(), input).value() instanceof Long n
+        && constant.type().scale() == 0
+        && n >= least) {
+      return n;
+    }
+    throw TableException.invalid("a count of rows or tiles is a whole number, at least %d", least);
   }
 
   /** LAG and LEAD, which take a value, a row offset and a default. */
@@ -329,16 +351,34 @@ final class Relations {
         Expressions.cast(value, type), direction * rows, Expressions.cast(otherwise, type));
   }
 
-  private static Frame frame(Window.Group group) {
-    boolean isWhole = group.upperBound.isUnboundedFollowing();
-    if (!group.lowerBound.isUnboundedPreceding()
-        || !(isWhole || group.upperBound.isCurrentRow())
-        || group.exclude != RexWindowExclusion.EXCLUDE_NO_OTHER) {
-      throw TableException.invalid(
-          "a frame begins with UNBOUNDED PRECEDING, and ends with CURRENT ROW or UNBOUNDED"
-              + " FOLLOWING");
+  private static Frame.Bound bound(
+      RexWindowBound bound, Window.Group group, List<Expression> inputs, Plan input) {
+    RexNode offset = bound.getOffset();
+    if (offset == null) {
+      return bound.isUnbounded()
+          ? Frame.Edge.PARTITION
+          : group.isRows ? new Frame.Offset(0) : Frame.Edge.PEERS;
     }
-    return isWhole ? Frame.PARTITION : group.isRows ? Frame.ROW : Frame.PEERS;
+    Expression by =
+        offset instanceof RexInputRef column
+            ? inputs.get(column.getIndex())
+            : offset instanceof RexLiteral constant ? Scalars.literal(constant) : null;
+    if (!(by instanceof Literal distance)
+        || !(distance.value() instanceof Number n)
+        || n.doubleValue() < 0) {
+      throw TableException.invalid("the bound of a frame is a constant that is not negative");
+    }
+    if (group.isRows) {
+      return new Frame.Offset(count(by, 0, input) * (bound.isPreceding() ? -1 : 1));
+    }
+    SortKey key = keys(group.orderKeys, input).getFirst();
+    by = bound.isPreceding() == key.descending() ? by : Expressions.call(Function.NEGATE, by);
+    SqlTypeName unit = offset.getType().getSqlTypeName();
+    Expression limit =
+        SqlTypeName.INTERVAL_TYPES.contains(unit)
+            ? TimeFunctions.add(unit.isYearMonth() ? "MONTH" : "MILLISECOND", by, key.value())
+            : Expressions.call(Function.ADD, key.value(), by);
+    return new Frame.Value(Expressions.cast(key.value(), limit.type()), limit);
   }
 
   // ---- order

@@ -2,7 +2,6 @@ package io.hydrion.table.sql;
 
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Times;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.Branch;
@@ -12,7 +11,6 @@ import io.hydrion.table.expression.Function;
 import io.hydrion.table.expression.Rewriter;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -29,7 +27,6 @@ import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
-import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.fun.SqlLikeOperator;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.fun.SqlTrimFunction;
@@ -37,26 +34,26 @@ import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.Sarg;
 import org.apache.calcite.util.TimestampString;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Turns Calcite's scalar expressions into ours. Types are inferred again from the columns, so the
  * result contains only explicit casts and those that Calcite needs.
  */
 final class Scalars {
-  private static final long DAY_MILLIS = 86_400_000;
 
   /** Expressions are traversed recursively. */
   private static final int DEPTH_MAX = 250;
 
   private final RexBuilder builder;
   private final List<String> parameters;
+  private final Literal now;
   private int depth;
 
   /**
    * @param parameters the values of the placeholders, as strings
    */
-  Scalars(RexBuilder builder, List<String> parameters) {
+  Scalars(RexBuilder builder, List<String> parameters, long now) {
+    this.now = new Literal(Type.TIMESTAMP, now);
     this.builder = builder;
     this.parameters = parameters;
   }
@@ -73,7 +70,7 @@ final class Scalars {
 
   private Expression translateNode(RexNode node, List<Expression> columns) {
     if (SqlTypeUtil.isInterval(node.getType())) {
-      throw TableException.invalid("an interval can only be added to a time, or subtracted");
+      throw TimeFunctions.misplacedInterval();
     }
     return switch (node) {
       case RexInputRef input -> columns.get(input.getIndex());
@@ -99,7 +96,7 @@ final class Scalars {
 
   // ---- constants
 
-  private static Literal literal(RexLiteral literal) {
+  static Literal literal(RexLiteral literal) {
     RelDataType sql = literal.getType();
     Type type = SqlTypes.of(sql);
     if (literal.isNull()) {
@@ -160,15 +157,11 @@ final class Scalars {
       case SEARCH:
         return search(call, columns);
       case EXTRACT:
-        return extract(unit(call, 0), translate(call.getOperands().get(1), columns));
+        return TimeFunctions.extract(unit(call, 0), translate(call.getOperands().get(1), columns));
       case FLOOR:
         if (call.getOperands().size() == 2) {
-          return truncate(translate(call.getOperands().getFirst(), columns), unit(call, 1));
-        }
-        break;
-      case PLUS, MINUS:
-        if (SqlTypeUtil.isDatetime(call.getType())) {
-          return shift(call, columns);
+          Expression time = translate(call.getOperands().getFirst(), columns);
+          return Expressions.cast(TimeFunctions.truncate(unit(call, 1), time), time.type());
         }
         break;
       case TRIM:
@@ -201,7 +194,7 @@ final class Scalars {
       case IS_DISTINCT_FROM -> Expressions.not(same(call, a));
       case CASE -> choose(a);
       case COALESCE -> Expressions.coalesce(a);
-      case CAST, SAFE_CAST -> cast(call, a.getFirst());
+      case CAST -> cast(call, a.getFirst());
       case PLUS -> Expressions.call(Function.ADD, a);
       case MINUS -> Expressions.call(Function.SUBTRACT, a);
       case TIMES -> Expressions.call(Function.MULTIPLY, a);
@@ -217,7 +210,7 @@ final class Scalars {
   }
 
   /** Functions that Calcite knows by name only. */
-  private static Expression named(RexCall call, List<Expression> a) {
+  private Expression named(RexCall call, List<Expression> a) {
     return switch (call.getOperator().getName().toUpperCase(Locale.ROOT)) {
       case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
       case "/" -> Expressions.call(Function.DIVIDE, a);
@@ -238,8 +231,34 @@ final class Scalars {
       case "GREATEST" -> Expressions.greatest(a);
       case "LEAST" -> Expressions.least(a);
       case "DATE_TRUNC" -> Expressions.call(Function.DATE_TRUNC, a);
-      case "TIMESTAMPADD" -> add(unitName(a.get(0)), a.get(1), a.get(2));
-      case "TIMESTAMPDIFF" -> difference(unitName(a.get(0)), a.get(1), a.get(2));
+      case "TIMESTAMPADD" -> TimeFunctions.add(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "TIMESTAMPDIFF" ->
+          TimeFunctions.difference(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "DATE_DIFF", "DATEDIFF" ->
+          TimeFunctions.boundaries(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "DATE_PART" -> TimeFunctions.extract(TimeFunctions.unit(a.get(0)), a.get(1));
+      case "LAST_DAY" -> TimeFunctions.lastDay(a.getFirst());
+      case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
+        if (!a.isEmpty()) {
+          throw unsupported(call.toString());
+        }
+        yield now;
+      }
+      case "CURRENT_DATE" -> Expressions.cast(now, Type.DATE);
+      case "+" ->
+          Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
+      case "-" -> Expressions.call(Function.SUBTRACT, a);
+      case "$TRY_CAST" -> tryCast(a.getFirst(), call.getType());
+      case "STRLEN" ->
+          Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
+      case "POSITION" -> Expressions.call(Function.STRPOS, a.reversed());
+      case "STRPOS" -> Expressions.call(Function.STRPOS, a);
+      case "CONTAINS" -> Expressions.call(Function.CONTAINS, a);
+      case "SPLIT_PART" -> Expressions.call(Function.SPLIT_PART, a);
+      case "REGEXP_MATCHES", "REGEXP_LIKE" -> Expressions.call(Function.REGEXP_MATCHES, a);
+      case "REGEXP_FULL_MATCH" -> Expressions.call(Function.REGEXP_FULL_MATCH, a);
+      case "REGEXP_EXTRACT" -> Expressions.call(Function.REGEXP_EXTRACT, a);
+      case "REGEXP_REPLACE" -> Expressions.call(Function.REGEXP_REPLACE, a);
       case "REPLACE" -> Expressions.call(Function.REPLACE, a);
       case "CONCAT" -> Expressions.call(Function.CONCAT, a);
       case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
@@ -319,7 +338,7 @@ final class Scalars {
 
   private static Expression cast(RexCall call, Expression value) {
     Type type = SqlTypes.of(call.getType());
-    // Calcite only means to widen, but does not know how many digits a parameter has.
+    // Calcite only means to widen, but does not know how many digits a parameter or a sum has.
     boolean rounds =
         type.isNumber()
             && !type.isFloat()
@@ -331,7 +350,22 @@ final class Scalars {
     boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
     return same && value.type().precision() >= type.precision()
         ? value
-        : Expressions.cast(value, type);
+        : Expressions.cast(
+            value,
+            type.kind() == Type.Kind.DECIMAL
+                ? Type.decimal(Type.MAX_PRECISION, type.scale())
+                : type);
+  }
+
+  /** Other casts take the nearest of our types; here its range would decide what is NULL. */
+  private static Expression tryCast(Expression value, RelDataType to) {
+    SqlTypeName name = to.getSqlTypeName();
+    if (name == SqlTypeName.TINYINT
+        || name == SqlTypeName.SMALLINT
+        || (name == SqlTypeName.DECIMAL && to.getPrecision() > Type.MAX_PRECISION)) {
+      throw TableException.invalid("there is no type %s in tables", to);
+    }
+    return Expressions.tryCast(value, SqlTypes.of(to));
   }
 
   private Expression trim(RexCall call, List<Expression> columns) {
@@ -348,36 +382,14 @@ final class Scalars {
 
   /** A pattern whose escape character is the one that was given, or none. */
   private static Expression like(List<Expression> a, boolean isCaseSensitive) {
-    if (!(a.get(1) instanceof Literal pattern)
-        || (a.size() > 2 && !(a.get(2) instanceof Literal))) {
-      throw TableException.invalid("LIKE needs a constant pattern");
+    Expression text = a.getFirst();
+    Expression escape = a.size() > 2 ? a.get(2) : Expressions.literal("");
+    Expression pattern = Expressions.call(Function.LIKE_ESCAPE, a.get(1), escape);
+    if (!isCaseSensitive) {
+      text = Expressions.call(Function.LOWER, text);
+      pattern = Expressions.call(Function.LOWER, pattern);
     }
-    if (!(pattern.value() instanceof byte[] bytes)) {
-      return new Literal(Type.BOOL, null);
-    }
-    String escape = a.size() > 2 ? text(((Literal) a.get(2)).value()) : "";
-    if (escape.length() > 1) {
-      throw TableException.invalid("ESCAPE takes one character");
-    }
-    StringBuilder ours = new StringBuilder();
-    String text = text(bytes);
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      boolean escaped = !escape.isEmpty() && c == escape.charAt(0) && i + 1 < text.length();
-      c = escaped ? text.charAt(++i) : c;
-      ours.append(escaped || c == '\\' ? "\\" : "").append(c);
-    }
-    Expression wanted = Expressions.literal(ours.toString());
-    return isCaseSensitive
-        ? Expressions.call(Function.LIKE, a.getFirst(), wanted)
-        : Expressions.call(
-            Function.LIKE,
-            Expressions.call(Function.LOWER, a.getFirst()),
-            Rewriter.fold(Expressions.call(Function.LOWER, wanted)));
-  }
-
-  private static String text(@Nullable Object bytes) {
-    return bytes == null ? "" : new String((byte[]) bytes, StandardCharsets.UTF_8);
+    return Expressions.call(Function.LIKE, text, Rewriter.fold(pattern));
   }
 
   /** Whether a value is in ranges; Calcite derives this from comparisons with constants. */
@@ -401,120 +413,7 @@ final class Scalars {
     };
   }
 
-  // ---- dates
-
-  private static TimeUnitRange unit(RexCall call, int operand) {
-    return value((RexLiteral) call.getOperands().get(operand), TimeUnitRange.class);
-  }
-
-  private static Expression extract(TimeUnitRange unit, Expression from) {
-    Function function =
-        switch (unit) {
-          case YEAR -> Function.YEAR;
-          case QUARTER -> Function.QUARTER;
-          case MONTH -> Function.MONTH;
-          case DAY -> Function.DAY;
-          case ISODOW -> Function.DAY_OF_WEEK;
-          case HOUR -> Function.HOUR;
-          case MINUTE -> Function.MINUTE;
-          case SECOND -> Function.SECOND;
-          default -> throw unsupported("EXTRACT(" + unit + ")");
-        };
-    return Expressions.call(function, from);
-  }
-
-  /** FLOOR of a time, which keeps its type. */
-  private static Expression truncate(Expression time, TimeUnitRange unit) {
-    Expression start =
-        Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit.name()), time);
-    return Expressions.cast(start, time.type());
-  }
-
-  /** A time plus or minus an interval. */
-  private Expression shift(RexCall call, List<Expression> columns) {
-    Expression time = translate(call.getOperands().getFirst(), columns);
-    RexNode interval = call.getOperands().getLast();
-    Expression by = interval(interval, columns, depth);
-    by = call.getKind() == SqlKind.MINUS ? Expressions.call(Function.NEGATE, by) : by;
-    SqlTypeName unit = interval.getType().getSqlTypeName();
-    if (SqlTypeName.YEAR_INTERVAL_TYPES.contains(unit)) {
-      return add("MONTH", by, time);
-    }
-    if (unit == SqlTypeName.INTERVAL_DAY) {
-      return add(
-          "DAY", Expressions.call(Function.QUOTIENT, by, Expressions.literal(DAY_MILLIS)), time);
-    }
-    if (call.getType().getSqlTypeName() == SqlTypeName.DATE) {
-      throw TableException.invalid("CAST the DATE to a TIMESTAMP to add a part of a day");
-    }
-    return add("MILLISECOND", by, time);
-  }
-
-  /** The months or milliseconds of a constant interval, or of a whole multiple of one. */
-  private Expression interval(RexNode node, List<Expression> columns, int level) {
-    if (node instanceof RexLiteral constant) {
-      return literal(constant);
-    }
-    if (level < DEPTH_MAX && node instanceof RexCall call) {
-      if (call.getKind() == SqlKind.MINUS_PREFIX) {
-        RexNode positive = call.getOperands().getFirst();
-        return Expressions.call(Function.NEGATE, interval(positive, columns, level + 1));
-      }
-      if (call.getKind() == SqlKind.TIMES) {
-        int first = SqlTypeUtil.isInterval(call.getOperands().getFirst().getType()) ? 0 : 1;
-        Expression factor = translate(call.getOperands().get(1 - first), columns);
-        if (factor.type().isInteger()) {
-          Expression once = interval(call.getOperands().get(first), columns, level + 1);
-          return Expressions.call(Function.MULTIPLY, once, factor);
-        }
-      }
-    }
-    throw TableException.invalid("an interval must be a constant, or one times a whole number");
-  }
-
-  private static String unitName(Expression unit) {
-    if (unit instanceof Literal constant && constant.value() instanceof byte[] name) {
-      return text(name);
-    }
-    throw TableException.invalid("the unit must be a constant");
-  }
-
-  private static Expression add(String unit, Expression count, Expression time) {
-    return switch (unit) {
-      case "YEAR" -> Expressions.call(Function.ADD_MONTHS, time, times(count, 12));
-      case "QUARTER" -> Expressions.call(Function.ADD_MONTHS, time, times(count, 3));
-      case "MONTH" -> Expressions.call(Function.ADD_MONTHS, time, count);
-      case "WEEK" -> Expressions.call(Function.ADD_DAYS, time, times(count, 7));
-      case "DAY" -> Expressions.call(Function.ADD_DAYS, time, count);
-      default ->
-          Expressions.call(Function.ADD_MICROSECONDS, time, times(count, microseconds(unit)));
-    };
-  }
-
-  private static Expression times(Expression count, long factor) {
-    return Expressions.call(Function.MULTIPLY, count, Expressions.literal(factor));
-  }
-
-  /** How many whole units pass from one time to another. */
-  private static Expression difference(String unit, Expression from, Expression to) {
-    Expression all =
-        Expressions.call(
-            Function.SUBTRACT,
-            Expressions.cast(to, Type.TIMESTAMP),
-            Expressions.cast(from, Type.TIMESTAMP));
-    return Expressions.call(Function.QUOTIENT, all, Expressions.literal(microseconds(unit)));
-  }
-
-  private static long microseconds(String unit) {
-    return switch (unit) {
-      case "WEEK" -> 7 * Times.DAY_US;
-      case "DAY" -> Times.DAY_US;
-      case "HOUR" -> 3_600_000_000L;
-      case "MINUTE" -> 60_000_000;
-      case "SECOND" -> 1_000_000;
-      case "MILLISECOND" -> 1000;
-      case "MICROSECOND" -> 1;
-      default -> throw unsupported(unit);
-    };
+  private static String unit(RexCall call, int operand) {
+    return value((RexLiteral) call.getOperands().get(operand), TimeUnitRange.class).name();
   }
 }

@@ -25,12 +25,12 @@ public final class Sql {
   /** The plan of a statement depends on nothing else. */
   private record Key(String text, Map<String, Schema> tables) {}
 
-  /** A statement that has been planned, for any rows and parameters. */
+  /** A statement that has been planned, for any rows, parameters and time. */
   interface Statement {
     /**
      * @param tables the tables by their names, with the schemas that the statement was planned for
      */
-    Plan plan(Map<String, Scan> tables, List<String> parameters);
+    Plan plan(Map<String, Scan> tables, List<String> parameters, long now);
 
     /** Whether the plan is a few operations on one table. */
     boolean isShort();
@@ -50,17 +50,19 @@ public final class Sql {
    *
    * @param tables the tables that it may refer to, each by the name of its scan
    * @param parameters the values of its placeholders, as strings
+   * @param now the TIMESTAMP that NOW() has in this execution
    * @param check called periodically; may throw to abort planning
    * @throws TableException when the statement is invalid, too complex or not a query, or when
    *     Calcite is missing
    */
-  public static Plan plan(String text, List<Scan> tables, List<String> parameters, Runnable check) {
+  public static Plan plan(
+      String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
     if (text.length() > LENGTH_MAX) {
       throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
     }
     Map<String, Scan> scans = new HashMap<>();
     tables.forEach(table -> scans.put(table.name(), table));
-    return statement(key(text, tables), scans, check).plan(scans, parameters);
+    return statement(key(text, tables), scans, check).plan(scans, parameters, now);
   }
 
   /** Whether a query was planned for the same tables before, as a few operations on one of them. */

@@ -111,9 +111,15 @@ final class Subqueries {
     return !(rows instanceof Correlate) && !refersTo(row, rows) && areSimple(rows);
   }
 
-  /** Calcite drops constant keys anywhere in the plan, which makes a row of an empty input. */
+  /**
+   * Calcite drops constant keys anywhere in the plan, which makes a row of an empty input. Nor do
+   * we trust it with the order or the constants of a call.
+   */
   private static boolean hasPlainKeys(Aggregate groups) {
     return groups.getGroupSets().size() == 1
+        && groups.getAggCallList().stream()
+            .allMatch(
+                call -> call.getArgList().size() < 2 && call.getCollation().getKeys().isEmpty())
         && (groups.getGroupCount() == 0
             || groups.getGroupSet().intersects(variables(groups.getInput())));
   }

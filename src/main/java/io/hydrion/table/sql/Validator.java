@@ -1,9 +1,12 @@
 package io.hydrion.table.sql;
 
 import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlDynamicParam;
+import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
@@ -21,11 +24,31 @@ final class Validator extends SqlValidatorImpl {
   @Override
   public RelDataType deriveType(SqlValidatorScope scope, SqlNode node) {
     check.run();
-    if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
+    if (node instanceof SqlCall call
+        && getValidatedNodeTypeIfKnown(node) == null
+        && Operators.isArithmetic(call)) {
       inferParameter(scope, call.operand(0), call.operand(1));
       inferParameter(scope, call.operand(1), call.operand(0));
+      if (call instanceof SqlBasicCall sum
+          && (call.getKind() == SqlKind.PLUS || call.getKind() == SqlKind.MINUS)) {
+        adaptToDates(scope, sum);
+      }
     }
     return super.deriveType(scope, node);
+  }
+
+  private void adaptToDates(SqlValidatorScope scope, SqlBasicCall sum) {
+    RelDataType left = deriveType(scope, sum.operand(0));
+    RelDataType right = deriveType(scope, sum.operand(1));
+    boolean isPlus = sum.getKind() == SqlKind.PLUS;
+    if ((SqlTypeUtil.isDate(left) && SqlTypeUtil.isIntType(right))
+        || (isPlus && SqlTypeUtil.isIntType(left) && SqlTypeUtil.isDate(right))) {
+      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.DATE));
+    } else if (!isPlus && SqlTypeUtil.isDate(left) && SqlTypeUtil.isDate(right)) {
+      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.BIGINT));
+    } else if (!isPlus && SqlTypeUtil.isDatetime(left) && SqlTypeUtil.isDatetime(right)) {
+      throw TimeFunctions.misplacedInterval();
+    }
   }
 
   private void inferParameter(SqlValidatorScope scope, SqlNode operand, SqlNode other) {

@@ -294,6 +294,25 @@ class GpuEngineTest {
   }
 
   @Test
+  void statistics_stayOnTheCpu() {
+    Plan scan = new Scan("t", numbers(100, i -> i));
+    for (AggregateCall call :
+        List.of(
+            AggregateCall.of(Kind.VAR_POP, scan.column("d")),
+            new AggregateCall(
+                Kind.PERCENTILE_DISC,
+                scan.column("x"),
+                false,
+                Expressions.literal(0.5),
+                List.of()))) {
+      Plan plan = new Aggregate(scan, List.of(), List.of(call), List.of("a"));
+      assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
+          .startsWith("CPU")
+          .contains(call.kind().name());
+    }
+  }
+
+  @Test
   void smallTables_stayOnTheCpu() {
     Plan plan = groups(new Scan("t", numbers(100, i -> i)), "k");
     assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))

@@ -125,7 +125,7 @@ public final class Duck implements AutoCloseable {
   public Result execute(String sql) {
     List<Scan> scans = new ArrayList<>();
     tables.forEach((name, table) -> scans.add(new Scan(name, table)));
-    return CpuEngine.execute(Sql.plan(sql, scans, List.of(), () -> {}), Query.unlimited());
+    return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, () -> {}), Query.unlimited());
   }
 
   public static List<String> rows(Result result) {

@@ -68,6 +68,21 @@ final class RandomSql {
   /** A piece of a query that each side spells in its own way: ours, then DuckDB's. */
   private static final Pattern DIALECTS = Pattern.compile("«([^¦]*)¦([^»]*)»");
 
+  /** Stands for a window that is not chosen yet. */
+  private static final String OVER = "¶";
+
+  private static final String[] REGEXES = {
+    "'a'",
+    "'^[a-c]+$'",
+    "'(\\w)(\\d*)'",
+    "'(.)(b|r)?'",
+    "'x*'",
+    "'(?i)ä|(Q)'",
+    "'\\b(\\pL{2,3}?)'",
+    "'(-\\d)|$'",
+    "'([^a-z ]+)'"
+  };
+
   private final Random random;
   private final Map<String, Table> tables;
   private int names;
@@ -105,6 +120,21 @@ final class RandomSql {
       items.add(value(from.columns, 1 + random.nextInt(3)).sql);
     }
     return new Query("SELECT " + String.join(", ", items) + " FROM " + from.sql, false);
+  }
+
+  /** A query of window functions, or of statistics of groups. */
+  Query analytics() {
+    names = 0;
+    Source from = table();
+    List<String> items = new ArrayList<>();
+    boolean isGrouped = oneIn(4);
+    String key = any(from.columns).sql;
+    for (int i = 0; i < 3; i++) {
+      items.add(
+          orElse(isGrouped ? statistic(from.columns, false) : framed(from.columns, i == 0)).sql);
+    }
+    String rest = " FROM " + from.sql + (isGrouped ? " GROUP BY " + key : "");
+    return new Query("SELECT " + key + ", " + String.join(", ", items) + rest, false);
   }
 
   /** A query with subqueries that refer to its rows. The tables must have integers only. */
@@ -165,6 +195,7 @@ final class RandomSql {
             "MAX(%s)",
             "SUM(%s)",
             "COALESCE(MAX(%s), 1)",
+            "PERCENTILE_DISC(0.5) WITHIN GROUP (ORDER BY %s DESC)",
             "COUNT(*) + 1")
         .formatted(of);
   }
@@ -408,6 +439,9 @@ final class RandomSql {
   }
 
   private Value aggregate(List<Value> columns) {
+    if (oneIn(5)) {
+      return statistic(columns, false);
+    }
     Value of = exact(columns, random.nextInt(2));
     String filter = oneIn(8) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "";
     String distinct = oneIn(6) ? "DISTINCT " : "";
@@ -427,7 +461,122 @@ final class RandomSql {
     };
   }
 
+  /** A variance, a percentile, or for a group also a list. */
+  private Value statistic(List<Value> columns, boolean isOfFrame) {
+    Value of = exact(columns, 0);
+    // DuckDB interpolates in the type of the argument.
+    String number = either("", "CAST(") + number(columns, 0).sql + either("", " AS DOUBLE)");
+    String distinct = oneIn(5) ? "DISTINCT " : "";
+    String filter =
+        !isOfFrame && oneIn(5) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "";
+    String within = "(" + any("0", "0.25", "0.5", "0.75", "1") + ") WITHIN GROUP (ORDER BY ";
+    String direction = any(")", " DESC)", " NULLS FIRST)") + filter;
+    return switch (random.nextInt(isOfFrame ? 4 : 8)) {
+      case 0, 1 -> {
+        String name = any("STDDEV", "STDDEV_SAMP", "STDDEV_POP", "VARIANCE", "VAR_SAMP", "VAR_POP");
+        // Moved off the quarters, whose statistics often lie between two roundings.
+        yield new Value(
+            "(" + name + "(" + distinct + number + ")" + (isOfFrame ? OVER : filter) + " / 7.13)",
+            Kind.F64,
+            false);
+      }
+      case 2 -> {
+        String call =
+            oneIn(2) ? "MEDIAN(" + distinct + number : "QUANTILE_CONT(" + number + ", 0.25";
+        yield new Value(
+            "(" + call + ")" + (isOfFrame ? OVER : filter) + " / 7.13)", Kind.F64, false);
+      }
+      case 3 ->
+          new Value(
+              "QUANTILE_DISC(" + of.sql + any(", 0.3)", ", 0.9)") + (isOfFrame ? OVER : filter),
+              of.kind,
+              true);
+      case 4 ->
+          new Value("(PERCENTILE_CONT" + within + number + direction + " / 7.13)", Kind.F64, false);
+      case 5 -> new Value("PERCENTILE_DISC" + within + of.sql + direction, of.kind, true);
+      default -> {
+        String text = "CAST(" + ofKind(columns, oneIn(3) ? Kind.I64 : Kind.TEXT) + " AS VARCHAR)";
+        String first = distinct.isEmpty() ? of.sql + any(", ", " DESC, ", " NULLS FIRST, ") : "";
+        String order = " ORDER BY " + first + text + direction;
+        yield new Value(
+            "STRING_AGG(" + distinct + text + any("", ", ''", ", ' ü '") + order, Kind.TEXT, true);
+      }
+    };
+  }
+
   // ---- windows
+
+  /**
+   * A function of a moving frame, or of a row's place.
+   *
+   * @param isRows for one function of a query at most: two might order equal rows differently
+   */
+  private Value framed(List<Value> columns, boolean isRows) {
+    Value of = exact(columns, 0);
+    Value number = number(columns, 0);
+    List<Value> exact = columns.stream().filter(Value::isExact).toList();
+    String window = " OVER (" + (oneIn(2) ? "" : "PARTITION BY " + of.sql) + " ORDER BY ";
+    String total = String.join(", ", exact.stream().map(Value::sql).toList());
+    Value by = any(exact);
+    String order = by.sql + any("", " DESC", " NULLS FIRST", " DESC NULLS LAST");
+    String frame = isRows ? total + " ROWS " + frame(Kind.I64) : order + " RANGE " + frame(by.kind);
+    Value shown = exact(columns, 0);
+    Value call =
+        switch (random.nextInt(isRows ? 10 : 7)) {
+          case 0 ->
+              new Value(
+                  "COUNT(" + any("*", shown.sql, "DISTINCT " + shown.sql) + ")" + OVER,
+                  Kind.I64,
+                  true);
+          case 1 -> new Value(any("MIN(", "MAX(") + shown.sql + ")" + OVER, shown.kind, true);
+          case 2 ->
+              new Value(
+                  any("SUM(", "SUM(", "SUM(DISTINCT ") + number.sql + ")" + OVER,
+                  number.kind,
+                  true);
+          case 3 -> new Value("(AVG(" + number.sql + ")" + OVER + " / 7.13)", Kind.F64, false);
+          case 4, 5 -> statistic(columns, true);
+          case 6 ->
+              new Value(
+                  any("PERCENT_RANK()", "CUME_DIST()") + window + order + ")", Kind.F64, false);
+          case 7 ->
+              new Value(
+                  "NTILE(" + any("1", "3", "7", "1000") + ")" + window + total + ")",
+                  Kind.I64,
+                  true);
+          default -> {
+            String name = any("FIRST_VALUE(%s", "LAST_VALUE(%s", "NTH_VALUE(%s, 2");
+            String end = oneIn(2) ? ")" : either(") IGNORE NULLS", " IGNORE NULLS)");
+            yield new Value(name.formatted(shown.sql) + end + OVER, shown.kind, true);
+          }
+        };
+    return new Value(call.sql.replace(OVER, window + frame + ")"), call.kind, call.isExact);
+  }
+
+  /** Two bounds for a sort key of a kind. */
+  private String frame(Kind kind) {
+    List<String> bounds =
+        new ArrayList<>(
+            List.of("UNBOUNDED PRECEDING", "CURRENT ROW", "CURRENT ROW", "UNBOUNDED FOLLOWING"));
+    if (kind != Kind.BOOL && kind != Kind.TEXT && kind != Kind.BYTES) {
+      bounds.addAll(1, List.of(distance(kind) + " PRECEDING", distance(kind) + " PRECEDING"));
+      bounds.addAll(5, List.of(distance(kind) + " FOLLOWING", distance(kind) + " FOLLOWING"));
+    }
+    int start = random.nextInt(bounds.size() - 1);
+    return "BETWEEN "
+        + bounds.get(start)
+        + " AND "
+        + bounds.get(random.nextInt(start + 1, bounds.size()));
+  }
+
+  private String distance(Kind kind) {
+    String n = any("0", "1", "2", "5", "30");
+    return switch (kind) {
+      case DATE, TIMESTAMP -> "INTERVAL '" + n + any("' DAY", "' HOUR", " weeks'", " months'");
+      case DECIMAL, F64 -> n + any("", ".25");
+      default -> n;
+    };
+  }
 
   /** Shows whether a value is wrongly believed never to be NULL. */
   private Value orElse(Value value) {
@@ -437,6 +586,9 @@ final class RandomSql {
 
   /** A window function whose value does not depend on the order of equal rows. */
   private Value window(List<Value> columns) {
+    if (oneIn(3) && columns.stream().anyMatch(Value::isExact)) {
+      return framed(columns, false);
+    }
     String partition = oneIn(3) ? "" : "PARTITION BY " + exact(columns, 0).sql;
     String by = exact(columns, 0).sql + any("", " DESC", " NULLS FIRST", " DESC NULLS LAST");
     String order = " ORDER BY " + by;
@@ -597,6 +749,12 @@ final class RandomSql {
     if (of.isNumber() && of.isExact && oneIn(5)) {
       return math(a, isExact);
     }
+    if (of.kind == Kind.TEXT && oneIn(2)) {
+      return search(columns, a);
+    }
+    if (of.kind != Kind.BYTES && of.kind != Kind.BOOL && of.isExact && oneIn(10)) {
+      return conversion(of);
+    }
     if (oneIn(6)) {
       String other = oneIn(2) ? literal(of.kind) : ofKind(columns, of.kind);
       String[] choices = {
@@ -677,12 +835,141 @@ final class RandomSql {
                   any("SUBSTRING(", "SUBSTR(") + a + ", " + places + ")", of.kind, true);
             }
           };
-      case DATE, TIMESTAMP -> time(columns, of);
+      case DATE, TIMESTAMP -> oneIn(2) ? time(columns, of) : calendar(columns, of);
       case BOOL ->
           oneIn(2)
               ? new Value("(NOT " + a + ")", of.kind, true)
               : new Value("(" + condition(columns, depth - 1, 0) + ")", of.kind, true);
       case BYTES -> of;
+    };
+  }
+
+  /** Looks for a text or a pattern, which may be computed. */
+  private Value search(List<Value> columns, String a) {
+    String part =
+        oneIn(2)
+            ? any("'a'", "''", "' '", "'1'", "'ü'")
+            : any("LEFT(", "RIGHT(") + ofKind(columns, Kind.TEXT) + ", " + random.nextInt(3) + ")";
+    String regex =
+        oneIn(4)
+            ? "CASE WHEN LENGTH(" + a + ") > 2 THEN " + any(REGEXES) + " ELSE 'a.' END"
+            : any(REGEXES);
+    String group = regex.startsWith("'") && regex.contains("(") ? "1" : "0";
+    return switch (random.nextInt(9)) {
+      case 0 ->
+          new Value(
+              oneIn(2) ? "POSITION(" + part + " IN " + a + ")" : "STRPOS(" + a + ", " + part + ")",
+              Kind.I64,
+              true);
+      case 1, 2 ->
+          new Value(
+              "SPLIT_PART(" + a + ", " + part + ", " + random.nextInt(-3, 4) + ")",
+              Kind.TEXT,
+              true);
+      case 3 ->
+          new Value(
+              any("CONTAINS(", "STARTS_WITH(", "ENDS_WITH(") + a + ", " + part + ")",
+              Kind.BOOL,
+              true);
+      case 4 -> {
+        String pattern =
+            any("'%' || ", "'_' || ", "") + part + any(" || '%')", " || '%!_%') ESCAPE '!'");
+        yield new Value("(" + a + any(" LIKE (", " NOT ILIKE (") + pattern + ")", Kind.BOOL, true);
+      }
+      case 5 ->
+          new Value(
+              any("REGEXP_MATCHES(", "REGEXP_FULL_MATCH(")
+                  + a
+                  + ", "
+                  + regex
+                  + any(")", ", 'i')", ", 's')"),
+              Kind.BOOL,
+              true);
+      case 6 ->
+          new Value(
+              "REGEXP_EXTRACT(" + a + ", " + regex + any(")", ", " + group + ")"), Kind.TEXT, true);
+      case 7 ->
+          new Value(
+              "REGEXP_REPLACE("
+                  + a
+                  + ", "
+                  + regex
+                  + any(", ''", ", '<\\" + group + "\\\\>'")
+                  + any(")", ", 'g')", ", 'gi')"),
+              Kind.TEXT,
+              true);
+      default -> new Value("STRLEN(" + a + ")", Kind.I64, true);
+    };
+  }
+
+  private Value conversion(Value of) {
+    String a = of.sql;
+    if (of.isNumber()) {
+      return oneIn(2)
+          ? new Value("(" + a + ")::FLOAT8", Kind.F64, true)
+          : new Value("TRY_CAST(" + a + "::BIGINT AS DECIMAL(3, 1))", Kind.DECIMAL, true);
+    }
+    return of.kind == Kind.TEXT
+        ? new Value("TRY_CAST(REPLACE(RIGHT(" + a + ", 2), ' ', 'x') AS INTEGER)", Kind.I64, true)
+        : new Value(
+            "TRY_CAST(REPLACE(" + a + "::DATE::TEXT, '-1', '-3') AS DATE)", Kind.DATE, true);
+  }
+
+  /** Intervals of every spelling, and the arithmetic of the calendar. */
+  private Value calendar(List<Value> columns, Value of) {
+    String a = of.sql;
+    String other = ofKind(columns, of.kind);
+    String unit = any(oneIn(2) ? DATE_UNITS : oneIn(2) ? TIME_UNITS : FRACTIONS);
+    String count = "CAST(" + ofKind(columns, Kind.I64) + " % 90 AS INTEGER)";
+    String elapsed = "(" + a + "::TIMESTAMP - " + other + "::TIMESTAMP)";
+    int n = random.nextInt(200);
+    return switch (random.nextInt(10)) {
+      case 0, 1, 2 -> {
+        String interval =
+            any(
+                "INTERVAL " + n + " " + unit,
+                "INTERVAL '-" + n + " " + unit + "s'",
+                "'" + n + " " + unit + "'::INTERVAL",
+                "INTERVAL (" + count + ") " + any(DATE_UNITS),
+                "INTERVAL '1 year " + n + " mons -3 days 04:05:06.000007'",
+                "INTERVAL '1.5 days 0.25 seconds'",
+                either("INTERVAL '1-2' YEAR TO MONTH", "INTERVAL '14 months'"),
+                either("INTERVAL '-1 2:03' DAY TO MINUTE", "INTERVAL '-1563 minutes'"),
+                "(INTERVAL '1' MONTH - INTERVAL '" + n + "' HOUR) * " + count);
+        String sum = oneIn(4) ? interval + " + " + a : a + any(" + ", " - ") + interval;
+        yield new Value("CAST(" + sum + " AS TIMESTAMP)", Kind.TIMESTAMP, true);
+      }
+      case 3 ->
+          new Value(
+              any("(%s::DATE + %s)", "(%s::DATE - %s)", "(%2$s + %1$s::DATE)").formatted(a, count),
+              Kind.DATE,
+              true);
+      case 4 ->
+          oneIn(2)
+              ? new Value("(" + a + "::DATE - " + other + "::DATE)", Kind.I64, true)
+              : new Value("LAST_DAY(" + a + ")", Kind.DATE, true);
+      case 5, 6 -> {
+        String start =
+            oneIn(2)
+                ? any("DATE_DIFF('", "DATEDIFF('") + unit + "'"
+                : either("TIMESTAMPDIFF(" + unit, "DATE_SUB('" + unit + "'");
+        yield new Value("(" + start + ", " + a + ", " + other + ") % 100003)", Kind.I64, true);
+      }
+      case 7 ->
+          new Value(
+              "(" + elapsed + any(COMPARISONS) + "INTERVAL '" + n + " days 1 hour')",
+              Kind.BOOL,
+              true);
+      case 8 ->
+          new Value(
+              "(FLOOR(EXTRACT(EPOCH FROM " + any(a, elapsed) + "))::BIGINT % 100003)",
+              Kind.I64,
+              true);
+      default -> {
+        String field = oneIn(2) ? unit : any("DOW", "DOY", "ISOYEAR");
+        yield new Value(
+            any("EXTRACT(%s FROM %s)", "DATE_PART('%s', %s)").formatted(field, a), Kind.I64, true);
+      }
     };
   }
 

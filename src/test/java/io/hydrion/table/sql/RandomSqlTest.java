@@ -35,6 +35,11 @@ class RandomSqlTest {
   }
 
   @Test
+  void framesAndStatistics_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+    compare(30, RandomSql::analytics, random -> anyTypes(random, 1, 9, 60, 400));
+  }
+
+  @Test
   void correlatedSubqueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
   }

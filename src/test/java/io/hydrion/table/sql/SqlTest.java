@@ -207,6 +207,16 @@ class SqlTest {
         "SELECT id FROM people WHERE seen < DATE '2024-01-01' + INTERVAL '30' DAY",
         "SELECT MIN(born), MAX(seen), MIN(name), MAX(active) FROM people",
         "SELECT name FROM people WHERE name = '日本 é'",
+        "SELECT STRING_AGG(name, '+' ORDER BY id), QUANTILE_CONT(id, 0.1) FROM people WHERE FALSE",
+        "SELECT boss, STRING_AGG(name, '+' ORDER BY -id), MEDIAN(id) FROM people GROUP BY"
+            + " ROLLUP(boss) ORDER BY 1, 2",
+        "SELECT STRING_AGG(name) OVER (ORDER BY id ROWS 1 PRECEDING), SUM(id) OVER (ORDER BY seen"
+            + " RANGE INTERVAL '100 years' PRECEDING), SUM(id) OVER (ORDER BY seen RANGE INTERVAL"
+            + " '36500 days 0.5 s' PRECEDING) FROM people",
+        "SELECT born + 1, COUNT(*) FROM people GROUP BY born + 1 HAVING born + 1 > '1980-01-01'",
+        "SELECT WEEK(born), DAYOFWEEK(born), DAYOFYEAR(born), DATE_PART('epoch', seen) FROM people",
+        "SELECT 0.4 + pay::INT, -score::DOUBLE PRECISION, id::TEXT::DECIMAL(5, 1) * 2 FROM people",
+        "SELECT SUM(pay * 100000) * 1.0000, SUM(CAST(pay AS DECIMAL(4, 2))) * 1.000 FROM people",
         "SELECT id, ROW_NUMBER() OVER (ORDER BY pay, id), RANK() OVER (ORDER BY pay),"
             + " DENSE_RANK() OVER (PARTITION BY active ORDER BY pay DESC) FROM people",
         "SELECT id, SUM(rank) OVER (ORDER BY pay), AVG(pay) OVER (PARTITION BY active), COUNT(*)"
@@ -349,6 +359,7 @@ class SqlTest {
                     "SELECT id FROM people WHERE id = 12345",
                     List.of(people),
                     List.of(),
+                    0,
                     () -> {
                       throw late;
                     }))
@@ -371,9 +382,10 @@ class SqlTest {
     ClassLoader platform = ClassLoader.getPlatformClassLoader();
     try (URLClassLoader loader = new URLClassLoader(places.toArray(URL[]::new), platform)) {
       Class<?> sql = loader.loadClass(Sql.class.getName());
-      var plan = sql.getMethod("plan", String.class, List.class, List.class, Runnable.class);
+      var plan =
+          sql.getMethod("plan", String.class, List.class, List.class, long.class, Runnable.class);
       Runnable check = () -> {};
-      test.accept(statement -> plan.invoke(null, statement, List.of(), List.of(), check));
+      test.accept(statement -> plan.invoke(null, statement, List.of(), List.of(), 0L, check));
     }
   }
 
@@ -418,10 +430,27 @@ class SqlTest {
       {"SELECT (id, id) < ANY (SELECT task, task FROM tasks) FROM people", "one column"},
       {"SELECT TIMESTAMPADD(NANOSECOND, 1, seen) FROM people", "NANOSECOND"},
       {"SELECT \"TIMESTAMPDIFF\"(name, born, seen) FROM people", "the unit must be"},
-      {"SELECT TIMESTAMPDIFF(MONTH, born, seen) FROM people", "MONTH"},
-      {"SELECT seen + INTERVAL '0.0001' SECOND FROM people", "milliseconds"},
+      {"SELECT seen + INTERVAL '0.0000001' SECOND FROM people", "part of a microsecond"},
+      {"SELECT seen + INTERVAL '1.5 months' FROM people", "part of a month"},
+      {"SELECT seen + INTERVAL '1 day 2' FROM people", "not a valid interval"},
+      {"SELECT seen + INTERVAL '2 hours' DAY FROM people", "not a valid interval"},
+      {"SELECT seen - seen FROM people", "DATE_DIFF"},
+      {"SELECT seen - seen > INTERVAL '1' MONTH FROM people", "no fixed length"},
+      {"SELECT id - id > INTERVAL '1' DAY FROM people", "TIMESTAMPDIFF"},
+      {"SELECT INTERVAL '1' DAY - seen FROM people", "added to a time"},
+      {"SELECT CURRENT_TIMESTAMP(3)", "can't be computed"},
+      {"SELECT TRY_CAST(300 AS TINYINT)", "no type TINYINT"},
+      {"SELECT MEDIAN(born) FROM people", "MEDIAN"},
+      {"SELECT QUANTILE_CONT(id, 1.5) FROM people", "between 0 and 1"},
+      {"SELECT STRING_AGG(name, name) FROM people", "must be a constant"},
+      {"SELECT STRING_AGG(DISTINCT name, ',' ORDER BY id) FROM people", "by its argument"},
+      {"SELECT NTH_VALUE(id, 0) OVER (ORDER BY id) FROM people", "at least 1"},
+      {"SELECT SPLIT_PART(name, 'a', 1.5) FROM people", "can't be computed"},
+      {"SELECT REGEXP_MATCHES(name, '(') FROM people", "invalid regular expression"},
+      {"SELECT REGEXP_MATCHES(name, 'a', 'g') FROM people", "no option 'g'"},
+      {"SELECT REGEXP_EXTRACT(name, 'a', 1) FROM people", "no group 1"},
+      {"SELECT REGEXP_REPLACE(name, 'a', '\\x') FROM people", "follows a backslash"},
       {"SELECT seen + INTERVAL '1' DAY * 1.5 FROM people", "whole number"},
-      {"SELECT born + INTERVAL '1 2' DAY TO HOUR FROM people", "TIMESTAMP"},
       {"SELECT COUNT(*) FROM tasks t GROUP BY ROLLUP(kind, t.KIND)", "repeat a key"},
       {"SELECT INTERVAL '1' DAY", "added to a time"},
       {"SELECT CAST((seen - seen) DAY AS INT) FROM people", "added to a time"},
@@ -431,7 +460,7 @@ class SqlTest {
       {"DELETE FROM people", "only queries"},
       {"SELECT name + 1 FROM people WHERE (SELECT id FROM people) = 1", "single row"},
       {"SELECT SUM(born) FROM people", "SUM"},
-      {"SELECT SUM(id) OVER (ORDER BY id ROWS 2 PRECEDING) FROM people", "UNBOUNDED PRECEDING"},
+      {"SELECT SUM(id) OVER (ORDER BY id ROWS 2 PRECEDING EXCLUDE TIES) FROM people", "EXCLUDE"},
       {"SELECT id FROM people; SELECT 1", "Encountered"},
       {"SELECT ? FROM people", "parameter"},
       {"", "there is no query"},

@@ -1,0 +1,125 @@
+package io.hydrion.table.sql;
+
+import io.hydrion.table.data.TableException;
+import java.io.Reader;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
+import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
+import org.apache.calcite.sql.parser.babel.Token;
+
+/**
+ * Respells what Calcite's grammar lacks, between its lexer and its parser. So the positions in its
+ * errors remain those of the statement.
+ */
+final class Tokens {
+  /** The grammar has other forms of these, and takes some arguments for units. */
+  private static final Pattern PLAIN_FUNCTION = Pattern.compile("(?i)DATE_?DIFF|DATE_PART");
+
+  private static final Pattern UNIT =
+      Pattern.compile("(?i)(YEAR|QUARTER|MONTH|WEEK|DAY|HOUR|MINUTE|SECOND)S?");
+  private static final Pattern SMALL_UNIT = Pattern.compile("(?i)(MILLI|MICRO)SECONDS?");
+
+  private Tokens() {}
+
+  /** A parser that has its tokens already. */
+  static SqlAbstractParserImpl parser(Reader text) {
+    SqlBabelParserImpl parser = (SqlBabelParserImpl) SqlBabelParserImpl.FACTORY.getParser(text);
+    parser.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
+    List<Token> all = new ArrayList<>();
+    do {
+      all.add(parser.token_source.getNextToken());
+    } while (all.getLast().kind != SqlBabelParserImpl.EOF);
+    if (all.size() == 1) {
+      throw TableException.invalid("there is no query");
+    }
+    for (int i = 0; i + 2 < all.size(); i++) {
+      respell(all.subList(i, all.size()));
+    }
+    Token last = parser.token;
+    for (Token token : all) {
+      last.next = token;
+      last = token;
+    }
+    return parser;
+  }
+
+  /** Looks at the start of three or more tokens. */
+  private static void respell(List<Token> tokens) {
+    if (isString(tokens.get(0))
+        && tokens.get(1).image.equals("::")
+        && tokens.get(2).kind == SqlBabelParserImpl.INTERVAL) {
+      tokens.remove(1);
+      tokens.addFirst(tokens.remove(1));
+    }
+    Token first = tokens.get(0);
+    Token second = tokens.get(1);
+    Token third = tokens.get(2);
+    if (first.image.equals("::")) {
+      cast(tokens);
+    }
+    if (second.kind == SqlBabelParserImpl.LPAREN && PLAIN_FUNCTION.matcher(first.image).matches()) {
+      first.kind = SqlBabelParserImpl.IDENTIFIER;
+    }
+    if (first.kind != SqlBabelParserImpl.INTERVAL) {
+      return;
+    }
+    // An interval whose text has its units gets the unit that Calcite insists on.
+    if (SMALL_UNIT.matcher(third.image).matches()
+        && (isString(second) || second.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL)) {
+      second.kind = SqlBabelParserImpl.QUOTED_STRING;
+      second.image = "'" + second.image.replace("'", "") + " " + third.image + "'";
+      tokens.set(2, token(SqlBabelParserImpl.SECOND, third));
+    } else if (isString(second) && !UNIT.matcher(third.image).matches()) {
+      tokens.add(2, token(SqlBabelParserImpl.SECOND, second));
+    }
+  }
+
+  private static boolean isString(Token token) {
+    return token.kind == SqlBabelParserImpl.QUOTED_STRING;
+  }
+
+  /**
+   * The grammar applies {@code ::} to everything before it, as in {@code (a + b)::INT}. So it
+   * becomes a subscript, {@code b[CAST(NULL AS INT)]}, which {@link Rewrites} makes a cast.
+   */
+  private static void cast(List<Token> tokens) {
+    int end = tokens.get(2).kind == SqlBabelParserImpl.PRECISION ? 3 : 2;
+    if (tokens.get(end).kind == SqlBabelParserImpl.LPAREN) {
+      // A length, or a precision and a scale.
+      end +=
+          end + 2 < tokens.size() && tokens.get(end + 2).kind == SqlBabelParserImpl.COMMA ? 5 : 3;
+    }
+    if (end < tokens.size()) {
+      Token sign = tokens.getFirst();
+      tokens.addAll(end, tokens(sign, SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET));
+      tokens.removeFirst();
+      tokens.addAll(
+          0,
+          tokens(
+              sign,
+              SqlBabelParserImpl.LBRACKET,
+              SqlBabelParserImpl.CAST,
+              SqlBabelParserImpl.LPAREN,
+              SqlBabelParserImpl.NULL,
+              SqlBabelParserImpl.AS));
+    }
+  }
+
+  private static List<Token> tokens(Token place, int... kinds) {
+    return Arrays.stream(kinds).mapToObj(kind -> token(kind, place)).toList();
+  }
+
+  private static Token token(int kind, Token place) {
+    Token token = new Token();
+    token.kind = kind;
+    token.image = SqlBabelParserImpl.tokenImage[kind].replace("\"", "");
+    token.beginLine = place.beginLine;
+    token.beginColumn = place.beginColumn;
+    token.endLine = place.endLine;
+    token.endColumn = place.endColumn;
+    return token;
+  }
+}
