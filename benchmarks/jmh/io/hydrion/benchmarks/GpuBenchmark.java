@@ -75,7 +75,7 @@ public final class GpuBenchmark {
 
   private Plan plan(String sql) {
     return Sql.plan(
-        sql, List.of(new Scan("t", facts), new Scan("d", dimension)), List.of(), () -> {});
+        sql, List.of(new Scan("t", facts), new Scan("d", dimension)), List.of(), 0, () -> {});
   }
 
   public static void main(String[] args) {

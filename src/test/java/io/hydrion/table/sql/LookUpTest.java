@@ -166,12 +166,12 @@ class LookUpTest {
     Map<String, Scan> tables = Map.of("t", table);
     assertThat(outcome(() -> cached(sql)))
         .as("seed %d: %s", seed, sql)
-        .isEqualTo(outcome(() -> Planner.plan(sql, tables, () -> {}).plan(tables, List.of())));
+        .isEqualTo(outcome(() -> Planner.plan(sql, tables, () -> {}).plan(tables, List.of(), 0)));
     return true;
   }
 
   private Plan cached(String sql) {
-    return Sql.plan(sql, List.of(table), List.of(), () -> {});
+    return Sql.plan(sql, List.of(table), List.of(), 0, () -> {});
   }
 
   private static String outcome(Supplier<Plan> plan) {
