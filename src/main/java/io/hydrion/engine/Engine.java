@@ -217,7 +217,7 @@ public final class Engine implements AutoCloseable {
             new ReadMemory(Heap.capacity(), this::awaitRoomForEvents),
             context.clientMemory(),
             context.budget());
-    tables = new TableService(clock, context.budget(), this::makeRoomForRows, pause);
+    tables = new TableService(clock, context.budget(), this::makeRoomForRows);
     purge =
         new DiskPurge(
             () ->

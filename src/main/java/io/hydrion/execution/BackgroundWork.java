@@ -102,6 +102,10 @@ public final class BackgroundWork {
       }
     } catch (RejectedExecutionException e) {
       // The client's I/O thread has shut down.
+    } catch (IllegalStateException e) {
+      if (!closed) { // else it has waited for the end of a pause
+        throw e;
+      }
     } finally {
       uncount(job);
       running.remove(Thread.currentThread());
@@ -125,14 +129,15 @@ public final class BackgroundWork {
     }
     Worker worker = workers.take();
     try {
-      return finish(worker, job, then);
+      return finish(worker, job, then, work.thenWrites());
     } finally {
       work.last().run();
       workers.release(worker);
     }
   }
 
-  private Request.@Nullable Work finish(Worker worker, Job job, CommandHandler then) {
+  private Request.@Nullable Work finish(
+      Worker worker, Job job, CommandHandler then, boolean writes) {
     Request request = worker.request();
     byte[] reply;
     Request.Work more;
@@ -142,7 +147,7 @@ public final class BackgroundWork {
       request.point(job.command, job.session);
       request.setRetry();
       request.setRedacted(job.redacted);
-      reply = executor.finish(worker, request, job.shards, then);
+      reply = executor.finish(worker, request, job.shards, then, writes);
       more = request.work();
     } finally {
       worker.end();

@@ -394,14 +394,24 @@ public final class CommandExecutor {
    * Finishes the command of a client that has waited for background work.
    *
    * @param shards the shards of its keys
+   * @param writes whether {@code then} needs writes to be allowed
    * @return the reply; null when more work has to be done first
    */
-  byte @Nullable [] finish(Worker worker, Request request, long shards, CommandHandler then) {
-    worker.locks().awaitAll(shards);
+  byte @Nullable [] finish(
+      Worker worker, Request request, long shards, CommandHandler then, boolean writes) {
     try {
+      if (writes) {
+        awaitAllowed(worker, request);
+      } else {
+        worker.locks().awaitAll(shards);
+      }
+      CommandHandler handler =
+          writes && serverFlags.writeError() instanceof String error
+              ? (again, reply) -> reply.error(error)
+              : decorator.apply(request.command(), then);
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
-      invoke(worker, request, decorator.apply(request.command(), then), out);
+      invoke(worker, request, handler, out);
       return request.waits() ? null : copyReply(request, out);
     } finally {
       worker.locks().release();

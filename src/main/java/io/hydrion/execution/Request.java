@@ -84,7 +84,7 @@ public final class Request implements Arguments {
       Consumer<RespWriter> timeoutReply) {}
 
   /** Work to do without locks before a command can be finished. */
-  record Work(Runnable task, CommandHandler then, Runnable last) {}
+  record Work(Runnable task, CommandHandler then, Runnable last, boolean thenWrites) {}
 
   Request(Worker worker) {
     this.worker = worker;
@@ -626,7 +626,16 @@ public final class Request implements Arguments {
   /** As above; {@code last} runs in any case, once the reply counts as the client's memory. */
   public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work = new Work(task, then, last);
+    work = new Work(task, then, last, false);
+  }
+
+  /**
+   * As above, where {@code then} makes the change of a write command. It waits while writes are
+   * paused, and does not run if they have been refused meanwhile, as on a new replica.
+   */
+  public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
+    waits = true;
+    work = new Work(task, then, last, isWrite());
   }
 
   /** Marks the command as a retry or continuation: the client is already waiting. */

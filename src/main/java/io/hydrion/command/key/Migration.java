@@ -110,6 +110,9 @@ final class Migration {
   /** Nothing more can be sent. */
   private boolean broken;
 
+  /** Whether an exchange without locks is due. */
+  private boolean awaits;
+
   private String targetError = "";
   private String ownError = "";
 
@@ -131,7 +134,6 @@ final class Migration {
 
   /** Continues as far as possible, under the keys' locks; replies when everything is done. */
   void proceed(Request request, RespWriter out) {
-    boolean awaits = false;
     try {
       settle(request);
       gather(request);
@@ -145,12 +147,10 @@ final class Migration {
         }
       }
     } finally {
-      if (!awaits) {
-        close();
-      }
+      closeUnlessAwaiting();
     }
     if (awaits) {
-      request.await(this::exchange, this::proceed);
+      request.awaitToWrite(this::exchange, this::proceed, this::closeUnlessAwaiting);
     } else {
       reply(out);
     }
@@ -233,6 +233,7 @@ final class Migration {
 
   /** Sends the batch and reads the replies. */
   private void exchange() {
+    awaits = false;
     boolean ended = false;
     String trouble = CONNECTING;
     try {
@@ -354,6 +355,12 @@ final class Migration {
       throw new IOException("not an answer");
     }
     return true;
+  }
+
+  private void closeUnlessAwaiting() {
+    if (!awaits) {
+      close();
+    }
   }
 
   private void close() {

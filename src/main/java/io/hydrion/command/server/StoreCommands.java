@@ -115,7 +115,7 @@ public final class StoreCommands {
         handler.handle(request, out);
       } else if (request.mayBlock()) {
         AtomicReference<CommandHandler> then = new AtomicReference<>(handler);
-        request.await(
+        request.awaitToWrite(
             () -> {
               try {
                 Stores.Tier unused = stores.openTier();
@@ -123,7 +123,8 @@ public final class StoreCommands {
                 then.set((again, reply) -> reply.error(String.valueOf(e.getMessage())));
               }
             },
-            (again, reply) -> requireNonNull(then.get()).handle(again, reply));
+            (again, reply) -> requireNonNull(then.get()).handle(again, reply),
+            () -> {});
       } else {
         Stores.Tier unused = stores.openTier();
         handler.handle(request, out);

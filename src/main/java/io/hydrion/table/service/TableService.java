@@ -1,6 +1,5 @@
 package io.hydrion.table.service;
 
-import io.hydrion.execution.Pause;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.table.cpu.Query;
@@ -37,7 +36,6 @@ public final class TableService implements AutoCloseable {
   }
 
   final Reclaim reclaim;
-  final Pause pause;
   final RunningQueries running = new RunningQueries();
   private final Clock clock;
   private final MemoryBudget budget;
@@ -48,8 +46,7 @@ public final class TableService implements AutoCloseable {
 
   private final GpuEngine gpu;
 
-  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim, Pause pause) {
-    this.pause = pause;
+  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim) {
     this.reclaim = reclaim;
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;

@@ -2,9 +2,7 @@ package io.hydrion.table.service;
 
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.SlabAllocator;
-import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.table.cpu.Query;
@@ -53,7 +51,7 @@ final class WaitingTask<T> {
   void begin(Request request) {
     CompletableFuture<T> done = new CompletableFuture<>();
     RunningQueries.Entry entry = tables.running.describe(request, query);
-    request.await(
+    request.awaitToWrite(
         () -> {
           tables.running.add(entry);
           try {
@@ -65,7 +63,8 @@ final class WaitingTask<T> {
             tables.running.remove(entry);
           }
         },
-        TableAccess.refusing((again, out) -> finish(again, out, done)));
+        TableAccess.refusing((again, out) -> finish(again, out, done)),
+        () -> {});
   }
 
   private T call() throws Exception {
@@ -84,15 +83,6 @@ final class WaitingTask<T> {
       }
       repeat(request, failure, 0);
       return;
-    }
-    // Since the command was admitted, the server may have paused writes or become a replica.
-    ServerFlags flags = request.worker().context().flags();
-    if (request.isWrite() && (flags.restrictions() & ServerFlags.PAUSED) != 0) {
-      request.await(
-          tables.pause::awaitWrites, TableAccess.refusing((again, to) -> finish(again, to, done)));
-      return;
-    } else if (request.isWrite() && flags.writeError() instanceof String error) {
-      throw new CommandError(error);
     }
     long changes = request.worker().stats().dirty;
     try {

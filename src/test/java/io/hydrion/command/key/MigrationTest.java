@@ -358,6 +358,24 @@ class MigrationTest {
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
   }
 
+  /** As in a FAILOVER, after which the new primary would still have the key. */
+  @Test
+  void deletion_waitsForAPause_andIsRefusedOnAReplica() throws Exception {
+    CountDownLatch asked = new CountDownLatch(1);
+    CountDownLatch answers = new CountDownLatch(1);
+    network.script = words -> waited(asked, answers);
+    other.call("SET", "k", "v");
+    client.call(migrateWords());
+    assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
+    other.call("CLIENT", "PAUSE", "1000000", "WRITE");
+    answers.countDown();
+    other.call("REPLICAOF", "127.0.0.1", "1");
+    other.call("CLIENT", "UNPAUSE");
+    assertThat(String.valueOf(client.awaitReply())).contains("READONLY");
+    assertThat(other.call("EXISTS", "k")).isEqualTo(1L);
+    other.call("REPLICAOF", "NO", "ONE");
+  }
+
   private static String[] migrateWords() {
     return new String[] {"MIGRATE", "target", "6379", "k", "0", "10", "AUTH", "secret"};
   }
