@@ -27,7 +27,7 @@ class LargeAllocationsTest extends CommandTest {
   private static final Pattern ASKED_BEFORE =
       Pattern.compile(
           "\\.(Request\\.utf8|Expressions\\.literal|Entry\\.copyKey|KeyspaceNotifier\\.join)$"
-              + "|^io\\.hydrion\\.(lua|event)\\.|\\.CommandCaller\\.reserve$");
+              + "|^io\\.hydrion\\.(lua|event)\\.|\\.CommandCaller\\.reserve$|\\.RegexCall\\.");
 
   /** An {@code @} stands for a large string. */
   private static final String COMMANDS =
@@ -54,6 +54,15 @@ class LargeAllocationsTest extends CommandTest {
           "SELECT a.s FROM t a JOIN t b ON a.s = b.s",
           "SELECT LAG(s) OVER (ORDER BY s), MAX(s) OVER () FROM t",
           "SELECT id FROM t WHERE s LIKE '%z%' OR s ILIKE '%Z_a'",
+          "SELECT REGEXP_REPLACE(s, '^a', 'b'), REGEXP_EXTRACT(s, '.*'), SPLIT_PART(s, 'z', 1) FROM"
+              + " t",
+          "SELECT POSITION(s IN s), CONTAINS(s, s), TRY_CAST(s AS BIGINT) FROM t",
+          "SELECT STRING_AGG(s, ',' ORDER BY s), QUANTILE_DISC(s, 0.5) FROM t",
+          "SELECT FIRST_VALUE(s) OVER w, MIN(s) OVER w FROM t WINDOW w AS (ORDER BY s ROWS 1"
+              + " PRECEDING)",
+          "INSERT INTO t SELECT 4, MAX(s) FROM t",
+          "UPDATE t SET s = s || 'x' WHERE id = 4",
+          "DELETE FROM t WHERE id = 4",
           "SELECT (SELECT MAX(s) FROM t) FROM t");
 
   @TempDir Path directory;
@@ -61,7 +70,11 @@ class LargeAllocationsTest extends CommandTest {
   @Override
   protected String[] directives() {
     return new String[] {
-      "dir " + directory, "appendonly yes", "appendfsync no", "notify-keyspace-events KEA"
+      "dir " + directory,
+      "appendonly yes",
+      "appendfsync no",
+      "auto-aof-rewrite-percentage 0",
+      "notify-keyspace-events KEA"
     };
   }
 
@@ -133,6 +146,12 @@ class LargeAllocationsTest extends CommandTest {
     }
     succeed(
         "TABLE.LOAD", "u", "FORMAT", "ARROW", succeed("TABLE.QUERY", "1", "t", "FORMAT", "ARROW"));
+    succeed("TABLE.LOAD", "v", succeed("TABLE.QUERY", "1", "t", "FORMAT", "CSV"));
+    succeed("TABLE.SQL", "1", "v", "INSERT INTO v VALUES (5, ?)", "PARAMS", "1", large);
+    succeed("TABLE.SQL", "2", "w", "v", "CREATE TABLE w AS TABLE v");
+    succeed("HSET", "h" + large, "field", large);
+    succeed("TABLE.LOAD", "hashes", "FROM", "HASHES", "*");
+    succeed("TABLE.LOAD", "keys", "FROM", "KEYS", "*");
     succeed("TABLE.SQL", "1", "t", "INTO", "u", "SELECT * FROM t");
     succeed("TABLE.UPDATE", "t", "SET", "1", "id", "id + 1");
     succeed("TABLE.DELETE", "t", "WHERE", "id = 2");

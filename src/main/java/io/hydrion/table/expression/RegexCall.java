@@ -21,6 +21,9 @@ final class RegexCall extends Evaluator {
   /** What a compiled pattern may need for each character: {@code \pL} lists 600 ranges. */
   private static final int BYTES_PER_CHARACTER = 4096;
 
+  /** The bytes for each of a text: as UTF-16, a part of that, and the part while it is encoded. */
+  private static final int TEXT_COPIES = 8;
+
   /** Compiling a character takes about as long as this many steps of a match. */
   private static final int COMPILE_STEPS = 1000;
 
@@ -59,7 +62,7 @@ final class RegexCall extends Evaluator {
         characters += value.type().isInteger() ? 0 : value.pool().length(value.entry(row));
       }
       long pattern = Math.min(SIZE_MAX, values[1].pool().length(values[1].entry(row)));
-      long needed = 4 * characters + pattern * BYTES_PER_CHARACTER;
+      long needed = TEXT_COPIES * characters + pattern * BYTES_PER_CHARACTER;
       if (needed > counted) {
         scratch.texts().take(needed - counted);
         counted = needed;
