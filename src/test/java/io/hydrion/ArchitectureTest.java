@@ -233,6 +233,8 @@ class ArchitectureTest {
   @Test
   void logs_goToLog4jOnly() {
     noClasses()
+        .that()
+        .doNotHaveSimpleName("ParquetChunk") // it silences a library's logger
         .should()
         .dependOnClassesThat()
         .resideInAPackage("java.util.logging..")
