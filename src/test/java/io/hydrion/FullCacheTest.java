@@ -555,6 +555,25 @@ class FullCacheTest {
   }
 
   @Test
+  void loadThatCannotFit_leavesMostKeys() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru");
+    Random random = new Random(1);
+    byte[] text = new byte[5000];
+    while (info("evicted_keys") == 0) {
+      try (Pipeline pipeline = client.pipelined()) {
+        for (int i = 0; i < 500; i++) {
+          random.nextBytes(text);
+          pipeline.hset("h" + keys++, "text", HexFormat.of().formatHex(text));
+        }
+      }
+    }
+    long before = client.dbSize();
+    assertThatThrownBy(() -> table("LOAD", "t", "FROM", "HASHES", "*"))
+        .hasMessageStartingWith("OOM");
+    assertThat(client.dbSize()).isGreaterThan(before / 4 * 3);
+  }
+
+  @Test
   void tableWrites_inACacheThatFillsTheHeap_evict() throws IOException {
     start(
         true,

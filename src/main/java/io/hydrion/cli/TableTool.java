@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -109,7 +110,9 @@ public final class TableTool extends Tool {
   @Override
   int run() {
     String name =
-        key != null ? key : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*$", "");
+        key != null
+            ? key
+            : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*(\\.gz)?$", "");
     TableUpload.Mode mode =
         replaces
             ? TableUpload.Mode.REPLACE
@@ -135,12 +138,14 @@ public final class TableTool extends Tool {
     return 1;
   }
 
-  /** A file is read twice, so a pipe is first copied to a temporary one. */
+  /** A file is read twice, so a pipe or a gzip file is first copied to a temporary one. */
   private FileChannel open() throws IOException {
-    if (!isStandardInput() && Files.isRegularFile(file)) {
+    boolean isGzip = file.toString().endsWith(".gz");
+    if (!isStandardInput() && !isGzip && Files.isRegularFile(file)) {
       return FileChannel.open(file);
     }
-    try (InputStream pipe = isStandardInput() ? in : Files.newInputStream(file)) {
+    try (InputStream raw = isStandardInput() ? in : Files.newInputStream(file);
+        InputStream pipe = isGzip ? new GZIPInputStream(raw) : raw) {
       FileChannel copy =
           FileChannel.open(
               Files.createTempFile("hydrion-table", null),

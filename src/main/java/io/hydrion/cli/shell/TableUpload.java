@@ -2,6 +2,7 @@ package io.hydrion.cli.shell;
 
 import static io.hydrion.cli.shell.ShellSession.bytes;
 
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.table.Column;
 import io.hydrion.table.Rows;
@@ -14,6 +15,7 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.format.ArrowWriter;
 import io.hydrion.table.format.LoadOptions;
 import io.hydrion.table.format.TableFile;
+import io.hydrion.table.format.TableLog;
 import io.hydrion.table.plan.Field;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
@@ -24,12 +26,16 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +44,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TableUpload {
   private static final int PIECE_BYTES = 4 << 20;
-  private static final String STAGING_MILLIS = "600000";
+  private static final Duration STAGING = Duration.ofMinutes(10);
+
+  /** For the policy that evicts first what expires soonest. */
+  private static final Duration STAGING_VOLATILE_TTL = Duration.ofDays(30);
 
   /** What happens to a table that exists. */
   public enum Mode {
@@ -52,6 +61,9 @@ public final class TableUpload {
   private final String key;
   private final ProgressFile source;
   private long rows;
+
+  /** The server's INFO about its memory; empty if the user may not ask. */
+  private String memory = "";
 
   public TableUpload(ShellSession session, String key, FileChannel file, PrintStream progress)
       throws IOException {
@@ -76,8 +88,14 @@ public final class TableUpload {
       source.begin("checking");
       Schema schema = old == null ? options.schemaFor(file) : schema(old);
       options.checkTypes(schema);
-      if (old != null && mode == Mode.APPEND) {
+      memory = text(session.execute(List.of("INFO", "memory")));
+      boolean appends = old != null && mode == Mode.APPEND;
+      if (!memory("maxmemory_policy").matches("|noeviction")) {
+        checkSize(file, schema);
+      } else if (appends) {
         file.read(schema, Rows::check);
+      }
+      if (appends) {
         append(file, schema);
       } else {
         create(file, schema, old);
@@ -87,6 +105,23 @@ public final class TableUpload {
       throw e.getCause();
     } finally {
       source.end();
+    }
+  }
+
+  private String memory(String field) {
+    Matcher line = Pattern.compile("\n" + field + ":(.*)").matcher(memory);
+    return line.find() ? line.group(1) : "";
+  }
+
+  /** A cache would evict its keys piece by piece, before it refused the last one. */
+  private void checkSize(TableFile file, Schema schema) throws IOException {
+    source.begin("measuring");
+    AtomicLong bytes = new AtomicLong();
+    file.read(schema, batch -> bytes.addAndGet(TableLog.insertion(batch).length));
+    String limit = memory("maxmemory_effective");
+    if (limit.matches("\\d{1,18}") && bytes.get() > Long.parseLong(limit)) {
+      throw new IOException(
+          "the table would take about %s bytes, and the server holds %s".formatted(bytes, limit));
     }
   }
 
@@ -113,7 +148,7 @@ public final class TableUpload {
             send(batch, staging);
             keepAlive(staging);
           });
-      // TABLE.LOAD creates a key that was evicted, and a failover may lose the last writes.
+      // A failover may lose the last writes.
       if (!Long.valueOf(rows).equals(info(staging).get("rows"))) {
         throw failure("the server has lost rows of the unfinished table");
       }
@@ -162,7 +197,8 @@ public final class TableUpload {
   }
 
   private void keepAlive(String staging) {
-    call("PEXPIRE", staging, STAGING_MILLIS);
+    boolean isByTtl = memory("maxmemory_policy").equals("volatile-ttl");
+    call("EXPIRE", staging, Long.toString((isByTtl ? STAGING_VOLATILE_TTL : STAGING).toSeconds()));
   }
 
   private static String[] creation(String key, Schema schema) {
@@ -206,7 +242,7 @@ public final class TableUpload {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    call("TABLE.LOAD", to, "FORMAT", "ARROW", stream.toString(StandardCharsets.ISO_8859_1));
+    call("TABLE.LOAD", to, "XX", "FORMAT", "ARROW", stream.toString(StandardCharsets.ISO_8859_1));
     rows += piece.rows();
   }
 
@@ -248,7 +284,10 @@ public final class TableUpload {
       throw failure(session.address() + ": " + e.getMessage());
     }
     if (reply instanceof ReplyError error) {
-      throw failure(Printable.line(error.message()));
+      throw failure(
+          error.message().equals(Errors.NO_SUCH_KEY)
+              ? "the table has been deleted or evicted, or has expired"
+              : Printable.line(error.message()));
     }
     return reply;
   }

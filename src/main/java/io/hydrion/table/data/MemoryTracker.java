@@ -21,6 +21,7 @@ public final class MemoryTracker {
   private final LongSupplier limit;
   private final @Nullable MemoryTracker shared;
   private final AtomicLong used = new AtomicLong();
+  private volatile long wanted;
 
   public MemoryTracker(long limit) {
     this(() -> limit);
@@ -54,6 +55,9 @@ public final class MemoryTracker {
   public void take(long bytes) {
     long before = used.get();
     long most = limit.getAsLong();
+    if (bytes >= CHECKED_MIN) {
+      wanted = Math.max(wanted, before + bytes);
+    }
     if (shared != null
         && before + bytes <= most
         && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
@@ -137,6 +141,11 @@ public final class MemoryTracker {
   /** Releases all accounted memory, once none of it is needed. */
   public void releaseAll() {
     free(used.get());
+  }
+
+  /** At least the bytes that would have been needed at one time, had none been refused. */
+  public long wanted() {
+    return wanted;
   }
 
   public long used() {

@@ -131,6 +131,17 @@ final class ArrowBatch {
   }
 
   private static Values integers(ArrowColumn column, ByteBuffer valid, ByteBuffer from) {
+    if (column.wide() instanceof WideNumbers wide) {
+      byte[] number = new byte[column.bytes()];
+      return byRow(
+          valid,
+          (row, to) -> {
+            for (int i = 0; i < number.length; i++) {
+              number[i] = from.get((row + 1) * number.length - 1 - i);
+            }
+            wide.append(number, to);
+          });
+    }
     boolean isPlain = valid.capacity() == 0 && column.isSigned() && !column.isScaled();
     if (isPlain && column.bytes() == Long.BYTES) {
       return (start, n, to) -> to.append(from.asLongBuffer(), start, n);
@@ -188,7 +199,7 @@ final class ArrowBatch {
         return column.isSigned() ? from.getInt(at) : from.getInt(at) & 0xffff_ffffL;
       default:
         long value = from.getLong(at);
-        boolean fits = column.isSigned() || value >= 0;
+        boolean fits = true;
         for (int i = 8; i < column.bytes(); i += 8) {
           fits &= from.getLong(at + i) == value >> 63;
         }

@@ -12,6 +12,7 @@ import org.apache.arrow.flatbuf.Int;
 import org.apache.arrow.flatbuf.Precision;
 import org.apache.arrow.flatbuf.TimeUnit;
 import org.apache.arrow.flatbuf.Timestamp;
+import org.jspecify.annotations.Nullable;
 
 /** A column of an Arrow stream: its physical layout and the table type that it maps to. */
 final class ArrowColumn {
@@ -43,6 +44,7 @@ final class ArrowColumn {
 
   private final int codeBytes;
   private boolean signed = true;
+  private @Nullable WideNumbers wide;
 
   /** The multiplier and divisor applied to a stored number. */
   private long factor = 1;
@@ -66,7 +68,11 @@ final class ArrowColumn {
         Int of = (Int) field.type(new Int());
         signed = of.isSigned();
         boolean small = of.bitWidth() < 32 || (of.bitWidth() == 32 && signed);
-        set(small ? Type.I32 : Type.I64, Layout.INTEGERS, of.bitWidth() / 8);
+        wide = of.bitWidth() == 64 && !signed ? WideNumbers.UNSIGNED : null;
+        set(
+            small ? Type.I32 : wide == null ? Type.I64 : Type.TEXT,
+            Layout.INTEGERS,
+            of.bitWidth() / 8);
       }
       case org.apache.arrow.flatbuf.Type.FloatingPoint -> {
         int precision = ((FloatingPoint) field.type(new FloatingPoint())).precision();
@@ -76,8 +82,11 @@ final class ArrowColumn {
       }
       case org.apache.arrow.flatbuf.Type.Decimal -> {
         Decimal of = (Decimal) field.type(new Decimal());
-        int precision = Math.min(of.precision(), Type.MAX_PRECISION);
-        set(Type.decimal(precision, of.scale()), Layout.INTEGERS, of.bitWidth() / 8);
+        wide = WideNumbers.ofDecimal(of.precision(), of.scale());
+        set(
+            wide == null ? Type.decimal(of.precision(), of.scale()) : Type.TEXT,
+            Layout.INTEGERS,
+            of.bitWidth() / 8);
       }
       case org.apache.arrow.flatbuf.Type.Date -> {
         boolean days = ((Date) field.type(new Date())).unit() == DateUnit.DAY;
@@ -120,6 +129,10 @@ final class ArrowColumn {
 
   Type type() {
     return type;
+  }
+
+  @Nullable WideNumbers wide() {
+    return wide;
   }
 
   boolean isNullable() {

@@ -123,7 +123,8 @@ final class ArrowReader implements TableFile {
 
   @Override
   public Schema schema() {
-    return schema;
+    return WideNumbers.narrow(
+        this, schema, columns.stream().<@Nullable WideNumbers>map(ArrowColumn::wide).toList());
   }
 
   @Override

@@ -75,6 +75,9 @@ final class CsvReader implements TableFile {
     try (CsvScanner in = scan(delimiter)) {
       names = names(in);
     }
+    if (names.size() == 1 && options.delimiter() == null) {
+      refuseTitle();
+    }
   }
 
   private static int character(String option, String word, int meaning) {
@@ -90,6 +93,34 @@ final class CsvReader implements TableFile {
     return new CsvScanner(source, by, quote, options.skippedLines(), memory, check);
   }
 
+  /** One field above lines of several may be a title, or the header of a single column. */
+  private void refuseTitle() {
+    for (int candidate : DELIMITERS.chars().toArray()) {
+      TableException.checkFormat(
+          !isRegular(candidate, 1),
+          "the first line has one field, and the others more: skip it, or give the delimiter");
+    }
+  }
+
+  /** Whether a delimiter splits a sample of the records behind the first ones alike. */
+  private boolean isRegular(int candidate, int skipped) {
+    try (CsvScanner in = scan(candidate)) {
+      int width = skipped == 0 ? in.size() : 0;
+      for (int i = 1; i < SAMPLE_RECORDS && in.next(true); i++) {
+        if (i > skipped && in.size() != width) {
+          return false;
+        }
+        width = in.size();
+      }
+      return width > 1;
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.FORMAT) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
   /** The first that splits all records of a sample alike, or else splits the first one most. */
   private int inferDelimiter() {
     int best = ',';
@@ -101,11 +132,7 @@ final class CsvReader implements TableFile {
           best = candidate;
           widthMax = width;
         }
-        boolean isRegular = width > 1;
-        for (int i = 1; isRegular && i < SAMPLE_RECORDS && in.next(true); i++) {
-          isRegular = in.size() == width;
-        }
-        if (isRegular) {
+        if (isRegular(candidate, 0)) {
           return candidate;
         }
       } catch (TableException e) {

@@ -13,6 +13,7 @@ import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** A column of a Parquet file: its physical type, and how its values become those of a table. */
 final class ParquetColumn {
@@ -24,7 +25,11 @@ final class ParquetColumn {
     void append(Vector stored, int row, ColumnBuilder to);
   }
 
-  private record Mapping(Type type, Converter converter) {}
+  private record Mapping(Type type, Converter converter, @Nullable WideNumbers wide) {
+    Mapping(Type type, Converter converter) {
+      this(type, converter, null);
+    }
+  }
 
   private final ColumnSchema column;
   private final Mapping mapping;
@@ -48,9 +53,15 @@ final class ParquetColumn {
         || logical instanceof LogicalType.GeographyType) {
       return unchanged(stored);
     } else if (logical instanceof LogicalType.IntType of && stored.isInteger()) {
-      return of.isSigned() || of.bitWidth() < 32 ? unchanged(stored) : unsigned(stored);
+      return of.isSigned() || of.bitWidth() < 32
+          ? unchanged(stored)
+          : stored.equals(Type.I32)
+              ? new Mapping(
+                  Type.I64, (from, row, to) -> to.append(from.longs()[row] & 0xffff_ffffL))
+              : asText(WideNumbers.UNSIGNED);
     } else if (logical instanceof LogicalType.DecimalType of && (stored.isInteger() || isBytes)) {
-      return decimal(Type.decimal(Math.min(of.precision(), Type.MAX_PRECISION), of.scale()));
+      WideNumbers wide = WideNumbers.ofDecimal(of.precision(), of.scale());
+      return wide == null ? decimal(Type.decimal(of.precision(), of.scale())) : asText(wide);
     } else if (logical instanceof LogicalType.DateType && stored.isInteger()) {
       return scaled(Type.DATE, 1, 1);
     } else if (logical instanceof LogicalType.TimestampType of && stored.isInteger()) {
@@ -91,15 +102,19 @@ final class ParquetColumn {
     return new Mapping(type, (from, row, to) -> to.append(from, row, 1));
   }
 
-  private static Mapping unsigned(Type stored) {
-    long mask = stored.equals(Type.I32) ? 0xffff_ffffL : -1;
+  private static Mapping asText(WideNumbers wide) {
     return new Mapping(
-        Type.I64,
+        Type.TEXT,
         (from, row, to) -> {
-          long value = from.longs()[row] & mask;
-          requireRange(value >= 0, Type.I64);
-          to.append(value);
-        });
+          boolean isLong = from.type().isInteger();
+          requireRange(isLong || from.pool().length(row) <= DECIMAL_BYTES_MAX, Type.TEXT);
+          wide.append(
+              isLong
+                  ? ByteBuffer.allocate(Long.BYTES).putLong(from.longs()[row]).array()
+                  : from.pool().get(row),
+              to);
+        },
+        wide);
   }
 
   private static Mapping scaled(Type type, long factor, long divisor) {
@@ -160,6 +175,10 @@ final class ParquetColumn {
 
   Type type() {
     return mapping.type;
+  }
+
+  @Nullable WideNumbers wide() {
+    return mapping.wide;
   }
 
   Converter converter() {

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads Apache Parquet files with flat columns. Hardwood parses the metadata and decodes the
@@ -97,7 +98,8 @@ final class ParquetReader implements TableFile {
 
   @Override
   public Schema schema() {
-    return schema;
+    return WideNumbers.narrow(
+        this, schema, columns.stream().<@Nullable WideNumbers>map(ParquetColumn::wide).toList());
   }
 
   @Override

@@ -31,6 +31,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
@@ -188,15 +189,18 @@ public final class TableLog {
   public static final class Insertion {
 
     private final Query query;
+    private final MemoryTracker memory;
     private final List<byte[]> groups = new ArrayList<>();
     private final ByteArrayOutputStream bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
     private long rows;
+    private @Nullable TableException failure;
 
     /** The query limits time and memory. */
     public Insertion(Query query) {
       this.query = query;
+      memory = MemoryTracker.of(query.memory());
     }
 
     /**
@@ -215,17 +219,38 @@ public final class TableLog {
         throw new UncheckedIOException(e);
       }
       length = checkLength((long) length + bytes.size());
-      query.memory().take(2L * bytes.size()); // finish() copies them
-      groups.add(bytes.toByteArray());
       rows += group.size();
+      if (failure == null) {
+        keep();
+      }
+    }
+
+    /** Without room, it goes on measuring, so that no keys are evicted for rows that can't fit. */
+    private void keep() {
+      try {
+        memory.take(2L * bytes.size()); // finish() copies them
+        groups.add(bytes.toByteArray());
+      } catch (TableException e) {
+        failure = e;
+        groups.clear();
+        memory.releaseAll();
+      }
     }
 
     public long rows() {
       return rows;
     }
 
-    /** The part. */
+    /**
+     * The part.
+     *
+     * @throws TableException if the rows have not fitted into the query's memory
+     */
     public byte[] finish() {
+      if (failure != null) {
+        query.memory().take(2L * length);
+        throw failure;
+      }
       byte[] part = MemoryTracker.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;

@@ -93,7 +93,13 @@ final class CacheTables {
             load.query,
             false,
             () -> old == null ? load.intoNewTable() : load.into(old, replaces),
-            (again, to, loaded) -> TableChanges.finishLoad(again, to, loaded, old))
+            (again, to, loaded) -> {
+              if (old == null && loaded.rows() == 0 && load.source == Source.HASHES) {
+                to.integer(0); // a table without the fields would leave them out of later loads
+              } else {
+                TableChanges.finishLoad(again, to, loaded, old);
+              }
+            })
         .begin(request);
   }
 

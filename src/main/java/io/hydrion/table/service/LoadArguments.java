@@ -18,12 +18,13 @@ import java.util.Map;
  *
  * @param data the index of the file among the arguments
  */
-record LoadArguments(int data, boolean replaces, LoadOptions options) {
+record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions options) {
   private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
 
   static LoadArguments parse(Request request) {
     int data = 0;
     boolean replaces = false;
+    boolean mustExist = false;
     LoadOptions.Format format = null;
     String delimiter = null;
     String quote = null;
@@ -36,6 +37,8 @@ record LoadArguments(int data, boolean replaces, LoadOptions options) {
       int word = at++;
       if (request.is(word, "append") || request.is(word, "replace")) {
         replaces = request.is(word, "replace");
+      } else if (request.is(word, "xx")) {
+        mustExist = true;
       } else if (request.is(word, "format")) {
         format = format(request, at++);
       } else if (request.is(word, "delimiter")) {
@@ -65,6 +68,7 @@ record LoadArguments(int data, boolean replaces, LoadOptions options) {
     return new LoadArguments(
         data,
         replaces,
+        mustExist,
         new LoadOptions(
             format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
   }

@@ -244,6 +244,9 @@ final class TableChanges {
     if (exists && table == null) {
       return;
     }
+    if (!exists && arguments.mustExist()) {
+      throw new CommandError(Errors.NO_SUCH_KEY);
+    }
     MemoryCheck.forArguments(request);
     Definition definition = table == null ? null : Definition.of(table.version());
     byte[] data = request.copy(arguments.data());

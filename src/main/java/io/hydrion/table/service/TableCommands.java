@@ -63,8 +63,8 @@ public final class TableCommands {
           + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
 
   private static final String LOAD_OPTIONS =
-      " [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL text]"
-          + " [DATEFORMAT dateformat] [<TYPE column type>]";
+      " [XX] [DELIMITER delimiter] [QUOTE quote] [HEADER | NOHEADER] [SKIP lines:integer] [NULL"
+          + " text] [DATEFORMAT dateformat] [<TYPE column type>]";
 
   /** How many rows TABLE.CURSOR READ replies when it isn't told. */
   private static final long CURSOR_ROWS = 1000;

@@ -97,7 +97,7 @@ final class WaitingTask<T> {
 
   private void repeat(Request request, RuntimeException failure, long lackingBytes) {
     long most = tables.allowanceMax();
-    if (!request.hasFlag(CommandFlags.DENYOOM) || room >= most) {
+    if (!request.hasFlag(CommandFlags.DENYOOM) || room >= most || query.memory().wanted() > most) {
       throw failure;
     }
     long wanted = Math.max(2 * Math.max(room, usedBytes), usedBytes + lackingBytes);

@@ -158,7 +158,8 @@ final class ChangeParser {
       case "BIGINT" -> Type.I64;
       case "REAL" -> Type.F32;
       case "FLOAT", "DOUBLE" -> Type.F64;
-      case "DECIMAL", "NUMERIC" -> Type.parse("DECIMAL(" + digits + ")");
+      case "DECIMAL", "NUMERIC" ->
+          Type.parse("DECIMAL(" + (digits.isEmpty() ? "18,3" : digits) + ")");
       case "CHAR", "VARCHAR" -> Type.TEXT;
       case "BINARY", "VARBINARY", "BLOB", "BYTEA" -> Type.BYTES;
       default -> Type.parse(name);

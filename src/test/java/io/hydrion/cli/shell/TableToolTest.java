@@ -15,8 +15,11 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -156,8 +159,64 @@ class TableToolTest {
   void rowsThatTheServerLoses_areNoticed() throws IOException {
     halfWay = () -> run("FLUSHALL");
     assertThat(load(LARGE + LARGE)).isOne();
-    assertThat(err.toString(UTF_8)).contains("the server has lost rows");
+    assertThat(err.toString(UTF_8)).contains("deleted or evicted, or has expired");
     assertThat(keys()).isEqualTo(List.of());
+  }
+
+  @Test
+  void appendToATableThatVanishes_fails() throws IOException {
+    assertThat(load("n,note\n0,x\n")).isZero();
+    halfWay = () -> run("DEL", "t");
+    assertThat(load(LARGE + LARGE.substring(7), "--append")).isOne();
+    assertThat(err.toString(UTF_8)).contains("deleted or evicted, or has expired");
+    assertThat(keys()).isEqualTo(List.of());
+  }
+
+  /** Fills a cache of 12 MB with keys that expire in a day. */
+  private void fillCache(String policy) {
+    run("CONFIG", "SET", "maxmemory", "12mb", "maxmemory-policy", policy);
+    for (int i = 0; i < 1500; i++) {
+      run("SET", "k" + i, "v".repeat(10_000), "EX", "86400");
+    }
+  }
+
+  private static String incompressible(int megabytes) {
+    StringBuilder csv = new StringBuilder("n,text\n");
+    Random random = new Random(1);
+    byte[] text = new byte[500];
+    for (int i = 0; i < 1000 * megabytes; i++) {
+      random.nextBytes(text);
+      csv.append(i).append(',').append(HexFormat.of().formatHex(text)).append('\n');
+    }
+    return csv.toString();
+  }
+
+  @Test
+  void fileThatCannotFit_evictsNothing() throws IOException {
+    fillCache("allkeys-lru");
+    assertThat(load(incompressible(14))).isOne();
+    assertThat(err.toString(UTF_8)).contains("the table would take about");
+    assertThat((Long) run("DBSIZE")).isGreaterThan(900);
+  }
+
+  @Test
+  void unfinishedTable_isNotTheFirstToBeEvicted() throws IOException {
+    fillCache("volatile-ttl");
+    List<Long> seconds = new ArrayList<>();
+    halfWay =
+        () -> seconds.add((Long) run("TTL", (String) ((List<?>) run("KEYS", "t:*")).getFirst()));
+    assertThat(load(incompressible(6))).as("%s", err).isZero();
+    assertThat(seconds).isNotEmpty().allMatch(left -> left > 86_400);
+  }
+
+  @Test
+  void gzip_isUnpacked() throws IOException {
+    Path file = directory.resolve("t.csv.gz");
+    try (GZIPOutputStream to = new GZIPOutputStream(Files.newOutputStream(file))) {
+      to.write("n\n1\n".getBytes(UTF_8));
+    }
+    assertThat(runTool(server.port(), "", List.of(file.toString()))).isZero();
+    assertThat(table()).isEqualTo("n\n1\n");
   }
 
   @Test

@@ -18,6 +18,7 @@ import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.nio.channels.Channels;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,11 +28,13 @@ import org.apache.arrow.memory.ArrowBuf;
 import org.apache.arrow.memory.BufferAllocator;
 import org.apache.arrow.memory.RootAllocator;
 import org.apache.arrow.vector.BigIntVector;
+import org.apache.arrow.vector.DecimalVector;
 import org.apache.arrow.vector.FieldVector;
 import org.apache.arrow.vector.LargeVarCharVector;
 import org.apache.arrow.vector.SmallIntVector;
 import org.apache.arrow.vector.TimeStampNanoVector;
 import org.apache.arrow.vector.UInt4Vector;
+import org.apache.arrow.vector.UInt8Vector;
 import org.apache.arrow.vector.VarCharVector;
 import org.apache.arrow.vector.VectorSchemaRoot;
 import org.apache.arrow.vector.ViewVarCharVector;
@@ -180,6 +183,24 @@ class ArrowTest {
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
+  }
+
+  @Test
+  void wideNumbers_getATypeThatKeepsThem() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        UInt8Vector unsigned = new UInt8Vector("u", allocator);
+        DecimalVector decimal = new DecimalVector("d", allocator, 38, 18)) {
+      unsigned.setSafe(0, -1);
+      decimal.setSafe(0, new BigDecimal("-123.25").setScale(18));
+      VectorSchemaRoot root = VectorSchemaRoot.of(unsigned, decimal);
+      root.setRowCount(2);
+      try (ArrowStreamWriter writer = new ArrowStreamWriter(root, null, out)) {
+        writer.writeBatch();
+      }
+    }
+    assertThat(TestFiles.csv(TestFiles.open(out.toByteArray())))
+        .isEqualTo("u,d\n18446744073709551615,-123.25\n,\n");
   }
 
   /** Two batches, each with a dictionary's codes and with texts. */

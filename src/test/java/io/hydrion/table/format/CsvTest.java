@@ -59,6 +59,14 @@ class CsvTest {
   }
 
   @Test
+  void titleAboveTheTable_isNotTakenForItsHeader() {
+    for (String delimiter : List.of(",", ";", "\t")) {
+      byte[] file = Bytes.of("Report\na,b\n1,2\n".replace(",", delimiter));
+      assertThatThrownBy(() -> TestFiles.open(file)).hasMessageContaining("skip it");
+    }
+  }
+
+  @Test
   void errors_countTheLinesInQuotes() {
     assertThatThrownBy(() -> read("b,a\n\"x\ny\",1\n\n\"x\ny\",z\n"))
         .hasMessage("line 6, column 2 (a): 'z' is not a valid I32");

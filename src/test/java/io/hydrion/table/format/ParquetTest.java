@@ -84,12 +84,30 @@ class ParquetTest {
           """
           [i]                           > column 'v' is a list, map or struct
           TIME '10:00'                  > column 'v' is a TIME
-          i::UBIGINT << 62              > row 3, column 1 (v): the value is out of range for I64
-          (i * 1e18)::DECIMAL(30,0)     > row 2, column 1 (v): the value is out of range for DECIMAL(18,0)
           """)
   void whatTablesCannotHold_isNamed(String value, String error) throws Exception {
     byte[] file = write("SELECT " + value + " AS v FROM range(3) t(i)", "FORMAT parquet");
     assertThatThrownBy(() -> load(file)).hasMessageStartingWith(error);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      textBlock =
+          """
+          i::UBIGINT                  > I64           > 2
+          i::UBIGINT << 62            > TEXT          > 9223372036854775808
+          (i * 1e18)::DECIMAL(30,0)   > I64           > 2000000000000000000
+          (i * -1e20)::DECIMAL(30,0)  > TEXT          > -200000000000000000000
+          (i * 1.23)::DECIMAL(38,2)   > DECIMAL(18,2) > 2.46
+          (i * 1.23)::DECIMAL(38,18)  > F64           > 2.46
+          (i * 1.23)::DECIMAL(38,30)  > F64           > 2.46
+          """)
+  void wideNumbers_getATypeThatKeepsThem(String value, String type, String last) throws Exception {
+    TableFile file =
+        TestFiles.open(write("SELECT " + value + " AS v FROM range(3) t(i)", "FORMAT parquet"));
+    assertThat(file.schema().column("v").type()).hasToString(type);
+    assertThat(TestFiles.csv(file)).endsWith("\n" + last + "\n");
   }
 
   @Test

@@ -60,6 +60,15 @@ class CacheTablesTest extends StoreServers {
     assertThat(sql("SELECT COUNT(*) FROM t")).isEqualTo("[[0]]");
   }
 
+  /** A table without the fields would leave them out of all later loads. */
+  @Test
+  void noHashes_makeNoTable() {
+    check(client, "TABLE.LOAD t FROM HASHES u:* REPLACE", 0L);
+    run(client, "HSET u:1 age 30");
+    check(client, "TABLE.LOAD t FROM HASHES u:* REPLACE", 1L);
+    assertThat(sql("SELECT age FROM t")).isEqualTo("[[30]]");
+  }
+
   @Test
   void keys_areDescribed_andNotTouched() {
     run(client, "SET a 1 EX 100");

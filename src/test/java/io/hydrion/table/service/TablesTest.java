@@ -397,6 +397,8 @@ class TablesTest extends CommandTest {
         "TABLE.LOAD",
         "t",
         file,
+        "SKIP",
+        "1",
         "TYPE",
         "column1",
         "TEXT");
