@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  * at NULLs, so that the compiler vectorises them; their result for a NULL row is undefined.
  */
 public abstract class Evaluator {
+  /** A batch of texts up to this length takes only milliseconds. */
+  private static final int SHORT_TEXT = 1024;
+
   private final Type type;
 
   protected Evaluator(Type type) {
@@ -64,6 +67,21 @@ public abstract class Evaluator {
       values[i] = all.get(i).evaluate(batch);
     }
     return values;
+  }
+
+  /** The bytes of a row's string; 0 for other values. */
+  static int length(Vector values, int row) {
+    return values.type().storage() == Type.Storage.BYTES && !values.isNull(row)
+        ? values.pool().length(values.entry(row))
+        : 0;
+  }
+
+  /** Counts the work of reading a long string, which all rows of a batch may share. */
+  static void spend(Vector values, int row, Scratch scratch) {
+    int length = length(values, row);
+    if (length > SHORT_TEXT) {
+      scratch.spend(length);
+    }
   }
 
   static boolean isAnyNull(Vector[] values, int row) {

@@ -20,6 +20,7 @@ import io.hydrion.table.expression.Expression.Not;
 import io.hydrion.table.expression.Expression.Or;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Chooses the evaluator of each kind of expression, and implements the simple ones. */
@@ -150,7 +151,15 @@ final class EvaluatorCompiler {
 
     @Override
     public Vector evaluate(Batch batch) {
-      return Casts.cast(value.evaluate(batch), type(), onError, batch.scratch());
+      Vector from = value.evaluate(batch);
+      if (from.type().equals(Type.BYTES) && type().equals(Type.TEXT)) {
+        // The only cast that copies strings of any length.
+        batch
+            .scratch()
+            .texts()
+            .take(IntStream.range(0, batch.size()).mapToLong(row -> length(from, row)).sum());
+      }
+      return Casts.cast(from, type(), onError, batch.scratch());
     }
   }
 
@@ -261,8 +270,10 @@ final class EvaluatorCompiler {
     private final boolean[] nulls;
     private final @Nullable Vector[] sources;
     private final int[] places;
+    private final MemoryTracker texts;
 
     Merge(Type type, int size, Scratch scratch) {
+      texts = scratch.texts();
       this.type = type;
       this.size = size;
       longs = scratch.longs();
@@ -292,7 +303,7 @@ final class EvaluatorCompiler {
         case LONG -> Vector.ofLongs(type, size, longs, nulls);
         case DOUBLE -> Vector.ofDoubles(type, size, doubles, nulls);
         case BYTES -> {
-          ColumnBuilder strings = new ColumnBuilder(type, MemoryTracker.unlimited());
+          ColumnBuilder strings = new ColumnBuilder(type, texts);
           for (int i = 0; i < size; i++) {
             Vector source = sources[i];
             if (source == null) {

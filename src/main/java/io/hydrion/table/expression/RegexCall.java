@@ -59,9 +59,9 @@ final class RegexCall extends Evaluator {
       }
       long characters = 0;
       for (Vector value : values) {
-        characters += value.type().isInteger() ? 0 : value.pool().length(value.entry(row));
+        characters += length(value, row);
       }
-      long pattern = Math.min(SIZE_MAX, values[1].pool().length(values[1].entry(row)));
+      long pattern = Math.min(SIZE_MAX, length(values[1], row));
       long needed = TEXT_COPIES * characters + pattern * BYTES_PER_CHARACTER;
       if (needed > counted) {
         scratch.texts().take(needed - counted);

@@ -27,7 +27,7 @@ final class SearchCall extends Evaluator {
       to[row] = 0;
       if (nulls == null || !nulls[row]) {
         byte[] wanted = patterns.pool().get(patterns.entry(row));
-        batch.scratch().spend((long) wanted.length + texts.pool().length(texts.entry(row)));
+        batch.scratch().spend((long) wanted.length + length(texts, row));
         to[row] = search(texts, row, wanted);
       }
     }

@@ -34,6 +34,9 @@ final class TextCall extends Evaluator {
     Vector[] values = evaluateAll(arguments, batch);
     ColumnBuilder to = new ColumnBuilder(Type.TEXT, batch.scratch().texts());
     for (int row = 0; row < batch.size(); row++) {
+      for (Vector value : values) {
+        spend(value, row, batch.scratch());
+      }
       if (function == Function.CONCAT) {
         concat(values, row, to);
       } else if (isAnyNull(values, row)) {
@@ -145,7 +148,7 @@ final class TextCall extends Evaluator {
   private static void concat(Vector[] values, int row, ColumnBuilder to) {
     long length = 0;
     for (Vector value : values) {
-      length += value.isNull(row) ? 0 : value.pool().length(value.entry(row));
+      length += length(value, row);
     }
     check(length);
     byte[] all = MemoryTracker.newBytes((int) length);

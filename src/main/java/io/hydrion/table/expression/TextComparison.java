@@ -23,6 +23,7 @@ final class TextComparison extends Evaluator {
     Vector b = right.evaluate(batch);
     long[] to = batch.scratch().longs();
     for (int i = 0; i < batch.size(); i++) {
+      spend(a, i, batch.scratch());
       int order = a.pool().compare(a.entry(i), b.pool(), b.entry(i));
       to[i] = compare.comparison().holds(order) ? 1 : 0;
     }

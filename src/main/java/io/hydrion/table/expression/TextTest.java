@@ -87,6 +87,7 @@ final class TextTest extends Evaluator {
       int entry = strings.entry(i);
       int known = remember ? memo[entry] : 0;
       if (known == 0) {
+        spend(strings, i, batch.scratch());
         known = test.of(from, entry) + 1;
         if (remember) {
           memo[entry] = known;
