@@ -393,10 +393,8 @@ public final class TableCommands {
     Query query = tables.queryOnOneThread(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
     try {
       Map<String, Plan> scans = inputs.scans();
-      if (!stages.isShort(scans)) {
-        return false;
-      }
-      Result result = CpuEngine.executeFew(inputs.plan(stages, scans, query), query);
+      Plan plan = stages.planIfShort(Objects.requireNonNull(scans.get(inputs.first)), scans, query);
+      Result result = plan == null ? null : CpuEngine.executeFew(plan, query);
       if (result == null) {
         return false;
       }

@@ -157,7 +157,11 @@ final class TableStages {
    * @param tables scans by their keys
    */
   Plan plan(Plan table, Map<String, Plan> tables, Query query) {
-    Plan plan = first == null ? table : first.plan(scans(tables), query);
+    return apply(first == null ? table : first.plan(scans(tables), query), tables);
+  }
+
+  private Plan apply(Plan input, Map<String, Plan> tables) {
+    Plan plan = input;
     for (Stage stage : stages) {
       plan = stage.apply(plan, tables);
     }
@@ -168,11 +172,16 @@ final class TableStages {
     return tables.values().stream().map(Plan.Scan.class::cast).toList();
   }
 
-  /** Whether the plan is made in microseconds. */
-  boolean isShort(Map<String, Plan> tables) {
-    return stages.size() <= SHORT_STAGES
-        && request.byteCount() <= SHORT_BYTES
-        && (first == null || Sql.isShort(first.text, scans(tables), first.parameters));
+  /** As {@link #plan}; null unless that takes only microseconds. */
+  @Nullable Plan planIfShort(Plan table, Map<String, Plan> tables, Query query) {
+    if (stages.size() > SHORT_STAGES || request.byteCount() > SHORT_BYTES) {
+      return null;
+    }
+    Plan input =
+        first == null
+            ? table
+            : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
+    return input == null ? null : apply(input, tables);
   }
 
   private void next() {

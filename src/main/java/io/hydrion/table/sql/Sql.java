@@ -59,8 +59,7 @@ public final class Sql {
   public static Plan plan(
       String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
     checkLength(text);
-    Map<String, Scan> scans = new HashMap<>();
-    tables.forEach(table -> scans.put(table.name(), table));
+    Map<String, Scan> scans = byName(tables);
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
     if (lookUp != null && shared != null) {
@@ -69,11 +68,23 @@ public final class Sql {
     return statement(key(text, tables), scans, check).plan(scans, parameters, now);
   }
 
-  /** Whether a query was planned for the same tables before, as a few operations on one of them. */
-  public static boolean isShort(String text, List<Scan> tables, List<String> parameters) {
+  /**
+   * As {@link #plan}, but within microseconds. Null unless the query was planned for the same
+   * tables before, as a few operations on one of them.
+   */
+  public static @Nullable Plan planIfShort(
+      String text, List<Scan> tables, List<String> parameters, long now) {
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement known = STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables));
-    return known != null && known.isShort();
+    return known == null || !known.isShort()
+        ? null
+        : known.plan(byName(tables), lookUp == null ? parameters : lookUp.parameters(), now);
+  }
+
+  private static Map<String, Scan> byName(List<Scan> tables) {
+    Map<String, Scan> scans = new HashMap<>();
+    tables.forEach(table -> scans.put(table.name(), table));
+    return scans;
   }
 
   static void checkLength(String text) {

@@ -55,7 +55,8 @@ class LookUpTest {
       '1994-08-30'|DATE '1994-08-30'|date'1994-08-30'|'1994-8-30'|'1994-02-30'|DATE '1994-02-30'|'1582-10-10'
       DATE '1000-01-01'|'1994-08-30 03:00:00'|TIMESTAMP '1994-08-30 03:00:00'|'1994-08-30T03:00:00'
       TIMESTAMP '1994-08-30 03:00:00.000001'|TIMESTAMP '1994-08-30 03:00:00.10'|'1994-08-30 24:00:00'
-      TIMESTAMP '1994-08-30'|'1994-08-30 03:00:00.1234567'|7 /* 8 */|(7)|'a' COLLATE x\
+      TIMESTAMP '1994-08-30'|'1994-08-30 03:00:00.1234567'|7 /* 8 */|(7)|'a' COLLATE x
+      7::INT|'7'::INT|7 ::TEXT|'1994-08-30'::DATE|DATE '1994-08-30' + 1|'1 day'::INTERVAL|NOW()\
       """
           .lines()
           .flatMap(line -> List.of(line.split("\\|", -1)).stream())
@@ -73,6 +74,12 @@ class LookUpTest {
           "SELECT CAST(s AS INTEGER) FROM t WHERE %s",
           "SELECT CAST('x' AS INTEGER) FROM t WHERE %s",
           "SELECT i FROM t WHERE %s ORDER BY missing",
+          "SELECT i::TEXT, born + INTERVAL '1 day', NOW(), POSITION('a' IN s) FROM t WHERE %s ORDER"
+              + " BY seen - '1 h'::INTERVAL, 1, 2, 4",
+          "SELECT STRING_AGG(s, '?' ORDER BY s), QUANTILE_DISC(n, 0.3) FROM t WHERE %s",
+          "SELECT SUM(i) OVER (ORDER BY born RANGE INTERVAL 9 DAY PRECEDING), NTILE(3) OVER (ORDER"
+              + " BY i) FROM t WHERE %s",
+          "SELECT i FROM t WHERE %s + INTERVAL 1 DAY",
           "SELECT i FROM t WHERE %s LIMIT",
           "SELECT i FROM t WHERE %s OR i = 1");
 
@@ -97,7 +104,8 @@ class LookUpTest {
           """)
   void otherValues_needNoPlanning(String first, String second) {
     Plan unused = cached("SELECT * FROM t WHERE " + first);
-    assertThat(Sql.isShort("SELECT * FROM t WHERE " + second, List.of(table), List.of())).isTrue();
+    assertThat(Sql.planIfShort("SELECT * FROM t WHERE " + second, List.of(table), List.of(), 0))
+        .isNotNull();
   }
 
   @Test
