@@ -5,10 +5,12 @@ import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
 import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexNode;
@@ -17,6 +19,7 @@ import org.apache.calcite.sql.SqlBasicFunction;
 import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlBinaryOperator;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlIdentifier;
@@ -28,6 +31,7 @@ import org.apache.calcite.sql.SqlOperator;
 import org.apache.calcite.sql.SqlOperatorBinding;
 import org.apache.calcite.sql.SqlOperatorTable;
 import org.apache.calcite.sql.SqlSyntax;
+import org.apache.calcite.sql.SqlTypeNameSpec;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlFirstLastValueAggFunction;
 import org.apache.calcite.sql.fun.SqlLeadLagAggFunction;
@@ -99,6 +103,12 @@ final class Operators implements SqlOperatorTable {
           ReturnTypes.ARG1.andThen(SqlTypeTransforms.FORCE_NULLABLE),
           OperandTypes.ANY_ANY);
 
+  /** The functions whose times may be written as strings. */
+  private static final Pattern DIFFERENCE = Pattern.compile("(?i)DATE_?DIFF|TIMESTAMPDIFF");
+
+  /** That of a DECIMAL without digits, as in DuckDB. Calcite would round to integers. */
+  private static final int DEFAULT_SCALE = 3;
+
   private static final List<SqlOperator> OWN =
       List.of(
           DIVIDE,
@@ -113,6 +123,8 @@ final class Operators implements SqlOperatorTable {
           DATE_PART,
           TRY_CAST,
           function("NOW", ReturnTypes.TIMESTAMP, 0),
+          function("DATE", ReturnTypes.DATE, 1, TIMESTAMP),
+          function("DAY", ReturnTypes.BIGINT, 1, TIMESTAMP),
           function("LAST_DAY", ReturnTypes.DATE, 1, TIMESTAMP),
           function("STRLEN", ReturnTypes.BIGINT, 1, VARCHAR),
           function("STRPOS", ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR),
@@ -309,22 +321,45 @@ final class Operators implements SqlOperatorTable {
         function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
       }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
-      SqlTypeName name =
-          switch (type.getTypeName().toString().toUpperCase(Locale.ROOT)) {
-            case "CHAR", "VARCHAR", "TEXT", "STRING" -> VARCHAR;
-            case "BOOL" -> SqlTypeName.BOOLEAN;
-            case "I32", "INT4" -> SqlTypeName.INTEGER;
-            case "I64", "INT8" -> BIGINT;
-            case "F32", "FLOAT4" -> SqlTypeName.REAL;
-            case "F64", "FLOAT8" -> SqlTypeName.DOUBLE;
-            case "BINARY", "VARBINARY", "BYTES" -> SqlTypeName.VARBINARY;
-            default -> null;
-          };
+      SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
       if (name != null) {
-        SqlParserPos position = type.getParserPosition();
-        call.setOperand(1, new SqlDataTypeSpec(new SqlBasicTypeNameSpec(name, position), position));
+        call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
     }
+    if (DIFFERENCE.matcher(call.getOperator().getName()).matches()) {
+      for (int i = 1; i < call.operandCount(); i++) {
+        if (call.operand(i) instanceof SqlCharStringLiteral time) {
+          SqlParserPos position = time.getParserPosition();
+          SqlNode type =
+              new SqlDataTypeSpec(new SqlBasicTypeNameSpec(TIMESTAMP, position), position);
+          call.setOperand(i, SqlStdOperatorTable.CAST.createCall(position, time, type));
+        }
+      }
+    }
+  }
+
+  /** Null if a type stays as it is written. */
+  private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
+    SqlParserPos position = type.getParserPos();
+    String written = type.getTypeName().toString().toUpperCase(Locale.ROOT);
+    if (written.equals("DECIMAL")
+        && type instanceof SqlBasicTypeNameSpec decimal
+        && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED) {
+      return new SqlBasicTypeNameSpec(
+          SqlTypeName.DECIMAL, Type.MAX_PRECISION, DEFAULT_SCALE, position);
+    }
+    SqlTypeName name =
+        switch (written) {
+          case "CHAR", "VARCHAR", "TEXT", "STRING" -> VARCHAR;
+          case "BOOL" -> SqlTypeName.BOOLEAN;
+          case "I32", "INT4" -> SqlTypeName.INTEGER;
+          case "I64", "INT8" -> BIGINT;
+          case "F32", "FLOAT4" -> SqlTypeName.REAL;
+          case "F64", "FLOAT8" -> SqlTypeName.DOUBLE;
+          case "BINARY", "VARBINARY", "BYTES" -> SqlTypeName.VARBINARY;
+          default -> null;
+        };
+    return name == null ? null : new SqlBasicTypeNameSpec(name, position);
   }
 
   private static void nameUnit(SqlBasicCall call, SqlOperator operator) {

@@ -70,6 +70,12 @@ final class Planner {
         public boolean allowGeometry() {
           return false;
         }
+
+        /** For casts of BOOLEAN to integers. */
+        @Override
+        public boolean allowLenientCoercion() {
+          return true;
+        }
       };
 
   private static final SqlParser.Config PARSER =
@@ -213,12 +219,17 @@ final class Planner {
     }
   }
 
-  /** Rejects text nested too deeply for the parser. Its own lexer skips quotes and comments. */
-  private static void checkBrackets(String text) {
+  /**
+   * Rejects text nested too deeply for the parser. Its own lexer skips quotes and comments.
+   *
+   * @return the number of placeholders, which Calcite counts only after it has repeated some
+   */
+  private static int scan(String text) {
     SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
     lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
     int brackets = 0;
     int cases = 0;
+    int placeholders = 0;
     try {
       for (Token token = lexer.getNextToken();
           token.kind != SqlBabelParserImpl.EOF;
@@ -228,6 +239,7 @@ final class Planner {
           case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> brackets--;
           case SqlBabelParserImpl.CASE -> cases++;
           case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
+          case SqlBabelParserImpl.HOOK -> placeholders++;
           default -> {}
         }
         if (brackets + cases > BRACKETS_MAX) {
@@ -237,6 +249,7 @@ final class Planner {
     } catch (TokenMgrError e) {
       throw TableException.invalid("%s", String.valueOf(e.getMessage()));
     }
+    return placeholders;
   }
 
   /**
@@ -361,7 +374,7 @@ final class Planner {
 
   private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
       throws SqlParseException {
-    checkBrackets(text);
+    int parameters = scan(text);
     SqlNode parsed = parse(text);
     adapt(parsed, 0);
     if (!parsed.isA(SqlKind.QUERY)) {
@@ -375,7 +388,6 @@ final class Planner {
     SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
     valid.accept(new Groupings()); // now that each key has one spelling
-    int parameters = validator.getParameterRowType(valid).getFieldCount();
 
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, new RexBuilder(types));

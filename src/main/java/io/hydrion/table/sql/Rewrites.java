@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
@@ -74,7 +75,12 @@ final class Rewrites {
                   && SqlUtil.isNullLiteral(type.operand(0), false)
               ? SqlStdOperatorTable.CAST.createCall(position, call.operand(0), type.operand(1))
               : null;
-      case EXTRACT -> epoch(call);
+      case EXTRACT ->
+          call.operand(0) instanceof SqlIntervalQualifier unit
+                  && Operators.unit(unit).equals("EPOCH")
+              ? epoch(call.operand(1), position)
+              : null;
+      case OTHER_FUNCTION -> isEpochOfInterval(call) ? epoch(call.operand(1), position) : null;
       case SAFE_CAST -> {
         SqlNode type =
             SqlStdOperatorTable.CAST.createCall(
@@ -129,15 +135,21 @@ final class Rewrites {
         && Interval.signed(call) == null;
   }
 
+  private static boolean isInterval(SqlNode node) {
+    return isDifference(node) || Interval.of(node) != null;
+  }
+
+  private static boolean isEpochOfInterval(SqlBasicCall call) {
+    return call.getOperator().getName().equalsIgnoreCase(Operators.DATE_PART.getName())
+        && call.operandCount() == 2
+        && call.operand(0) instanceof SqlCharStringLiteral unit
+        && "EPOCH".equalsIgnoreCase(unit.toValue())
+        && isInterval(call.operand(1));
+  }
+
   /** Calcite believes that these seconds are whole. */
-  private static @Nullable SqlNode epoch(SqlBasicCall extract) {
-    if (!(extract.operand(0) instanceof SqlIntervalQualifier unit)
-        || !Operators.unit(unit).equals("EPOCH")) {
-      return null;
-    }
-    SqlParserPos position = extract.getParserPosition();
-    SqlNode from = extract.operand(1);
-    return isDifference(from) || Interval.of(from) != null
+  private static SqlNode epoch(SqlNode from, SqlParserPos position) {
+    return isInterval(from)
         ? SqlStdOperatorTable.DIVIDE.createCall(
             position, length(from), SqlLiteral.createExactNumeric("1000000", position))
         : Operators.DATE_PART.createCall(

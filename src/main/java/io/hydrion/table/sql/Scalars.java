@@ -230,7 +230,9 @@ final class Scalars {
       case "RIGHT" -> Expressions.call(Function.RIGHT, a);
       case "GREATEST" -> Expressions.greatest(a);
       case "LEAST" -> Expressions.least(a);
-      case "DATE_TRUNC" -> Expressions.call(Function.DATE_TRUNC, a);
+      case "DATE_TRUNC" -> TimeFunctions.truncate(TimeFunctions.unit(a.get(0)), a.get(1));
+      case "DATE" -> Expressions.cast(a.getFirst(), Type.DATE);
+      case "DAY" -> Expressions.call(Function.DAY, a);
       case "TIMESTAMPADD" -> TimeFunctions.add(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
       case "TIMESTAMPDIFF" ->
           TimeFunctions.difference(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));

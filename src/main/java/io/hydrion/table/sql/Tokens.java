@@ -4,6 +4,7 @@ import io.hydrion.table.data.TableException;
 import java.io.Reader;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
@@ -22,6 +23,19 @@ final class Tokens {
       Pattern.compile("(?i)(YEAR|QUARTER|MONTH|WEEK|DAY|HOUR|MINUTE|SECOND)S?");
   private static final Pattern SMALL_UNIT = Pattern.compile("(?i)(MILLI|MICRO)SECONDS?");
 
+  private static final List<Integer> CAST_TO_INTERVAL =
+      List.of(
+          SqlBabelParserImpl.CAST,
+          SqlBabelParserImpl.LPAREN,
+          SqlBabelParserImpl.QUOTED_STRING,
+          SqlBabelParserImpl.AS,
+          SqlBabelParserImpl.INTERVAL,
+          SqlBabelParserImpl.RPAREN);
+
+  /** The grammar wants these words behind the bracket. */
+  private static final List<Integer> IGNORE_NULLS_INSIDE =
+      List.of(SqlBabelParserImpl.IGNORE, SqlBabelParserImpl.NULLS, SqlBabelParserImpl.RPAREN);
+
   private Tokens() {}
 
   /** A parser that has its tokens already. */
@@ -38,12 +52,48 @@ final class Tokens {
     for (int i = 0; i + 2 < all.size(); i++) {
       respell(all.subList(i, all.size()));
     }
+    addMissingTables(all);
     Token last = parser.token;
     for (Token token : all) {
       last.next = token;
       last = token;
     }
     return parser;
+  }
+
+  /** The grammar has no WHERE without FROM. Such a query gets a table of one row. */
+  private static void addMissingTables(List<Token> tokens) {
+    // For each depth of brackets, whether a SELECT there has had no FROM so far.
+    BitSet lacksTable = new BitSet();
+    int depth = 0;
+    for (int i = 0; i < tokens.size() && depth >= 0; i++) {
+      Token token = tokens.get(i);
+      switch (token.kind) {
+        case SqlBabelParserImpl.LPAREN -> lacksTable.clear(++depth);
+        case SqlBabelParserImpl.RPAREN -> depth--;
+        case SqlBabelParserImpl.SELECT -> lacksTable.set(depth);
+        case SqlBabelParserImpl.FROM -> {
+          if (i > 0 && tokens.get(i - 1).kind != SqlBabelParserImpl.DISTINCT) {
+            lacksTable.clear(depth);
+          }
+        }
+        case SqlBabelParserImpl.WHERE -> {
+          if (lacksTable.get(depth)) {
+            lacksTable.clear(depth);
+            tokens.addAll(
+                i,
+                tokens(
+                    token,
+                    SqlBabelParserImpl.FROM,
+                    SqlBabelParserImpl.LPAREN,
+                    SqlBabelParserImpl.VALUES,
+                    SqlBabelParserImpl.TRUE,
+                    SqlBabelParserImpl.RPAREN));
+          }
+        }
+        default -> {}
+      }
+    }
   }
 
   /** Looks at the start of three or more tokens. */
@@ -53,6 +103,13 @@ final class Tokens {
         && tokens.get(2).kind == SqlBabelParserImpl.INTERVAL) {
       tokens.remove(1);
       tokens.addFirst(tokens.remove(1));
+    } else if (startsWith(tokens, CAST_TO_INTERVAL)) {
+      List<Token> cast = tokens.subList(0, CAST_TO_INTERVAL.size());
+      List<Token> interval = List.of(cast.get(4), cast.get(2));
+      cast.clear();
+      cast.addAll(interval);
+    } else if (startsWith(tokens, IGNORE_NULLS_INSIDE)) {
+      tokens.addFirst(tokens.remove(2));
     }
     Token first = tokens.get(0);
     Token second = tokens.get(1);
@@ -75,6 +132,10 @@ final class Tokens {
     } else if (isString(second) && !UNIT.matcher(third.image).matches()) {
       tokens.add(2, token(SqlBabelParserImpl.SECOND, second));
     }
+  }
+
+  private static boolean startsWith(List<Token> tokens, List<Integer> kinds) {
+    return tokens.stream().limit(kinds.size()).map(token -> token.kind).toList().equals(kinds);
   }
 
   private static boolean isString(Token token) {

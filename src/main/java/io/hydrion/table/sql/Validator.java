@@ -27,14 +27,34 @@ final class Validator extends SqlValidatorImpl {
     if (node instanceof SqlCall call
         && getValidatedNodeTypeIfKnown(node) == null
         && Operators.isArithmetic(call)) {
-      inferParameter(scope, call.operand(0), call.operand(1));
-      inferParameter(scope, call.operand(1), call.operand(0));
+      inferParameters(scope, call);
       if (call instanceof SqlBasicCall sum
           && (call.getKind() == SqlKind.PLUS || call.getKind() == SqlKind.MINUS)) {
         adaptToDates(scope, sum);
       }
     }
     return super.deriveType(scope, node);
+  }
+
+  /** A parameter whose context gives it no type is a text, as in {@code '%' || ?}. */
+  @Override
+  protected void inferUnknownTypes(RelDataType type, SqlValidatorScope scope, SqlNode node) {
+    if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
+      inferParameters(scope, call); // before Calcite takes the days beside a date for a date
+    }
+    if (!(node instanceof SqlDynamicParam)) {
+      super.inferUnknownTypes(type, scope, node);
+    } else if (!isTyped(node)) {
+      super.inferUnknownTypes(
+          type.equals(unknownType) ? typeFactory.createSqlType(SqlTypeName.VARCHAR) : type,
+          scope,
+          node);
+    }
+  }
+
+  private boolean isTyped(SqlNode node) {
+    RelDataType type = getValidatedNodeTypeIfKnown(node);
+    return type != null && !type.equals(unknownType);
   }
 
   private void adaptToDates(SqlValidatorScope scope, SqlBasicCall sum) {
@@ -51,11 +71,20 @@ final class Validator extends SqlValidatorImpl {
     }
   }
 
-  private void inferParameter(SqlValidatorScope scope, SqlNode operand, SqlNode other) {
-    if (operand instanceof SqlDynamicParam && getValidatedNodeTypeIfKnown(operand) == null) {
+  private void inferParameters(SqlValidatorScope scope, SqlCall call) {
+    inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
+    inferParameter(scope, call.operand(1), call.operand(0), true);
+  }
+
+  private void inferParameter(
+      SqlValidatorScope scope, SqlNode operand, SqlNode other, boolean mayBeDays) {
+    if (operand instanceof SqlDynamicParam && !isTyped(operand)) {
       RelDataType type = deriveType(scope, other);
       if (SqlTypeUtil.isNumeric(type)) {
         inferUnknownTypes(type, scope, operand);
+      } else if (SqlTypeUtil.isDate(type)) {
+        inferUnknownTypes(
+            mayBeDays ? typeFactory.createSqlType(SqlTypeName.INTEGER) : type, scope, operand);
       }
     }
   }

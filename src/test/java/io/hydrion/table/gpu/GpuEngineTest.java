@@ -36,6 +36,7 @@ import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.PlanTest;
 import io.hydrion.table.plan.SortKey;
+import io.hydrion.table.sql.Sql;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
@@ -430,6 +431,38 @@ class GpuEngineTest {
   void largeTables_areOnTheDevice() {
     Plan plan = groups(new Scan("t", numbers(1_000_000, i -> i % 3)), "k");
     assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO)).endsWith("): groups of t");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SPLIT_PART(s, '-', 2)",
+        "POSITION('1' IN s) + STRLEN(s)",
+        "REGEXP_REPLACE(s, '(1+)', '<\\1>', 'g')",
+        "REGEXP_MATCHES(s, '^1') OR s LIKE RIGHT(s, 1) || '%'",
+        "TRY_CAST(RIGHT(s, 2) AS INT)",
+        "TRY_CAST(k AS DECIMAL(2, 1))",
+        "born + INTERVAL '1 month 2 hours'",
+        "LAST_DAY(born + 7)",
+        "born - DATE '2000-01-01'",
+        "EXTRACT(WEEK FROM born) + DATE_DIFF('month', born, CURRENT_DATE)",
+        "NOW() - born > INTERVAL 10 DAY"
+      })
+  void functionsOfSql(String key) {
+    Schema schema =
+        Schema.builder()
+            .nullable("k", Type.I64)
+            .nullable("s", Type.TEXT)
+            .nullable("born", Type.DATE)
+            .build();
+    Rows rows = new Rows(schema);
+    for (long i = 0; i < 500; i++) {
+      rows.add(i % 30, Bytes.utf8(i % 3 + "-" + i % 20), i % 90 - 45);
+    }
+    rows.add(null, null, null);
+    List<Scan> table = List.of(new Scan("t", Table.empty(schema).with(rows)));
+    String sql = "SELECT " + key + ", COUNT(*) FROM t GROUP BY 1";
+    assertSame(Sql.plan(sql, table, List.of(), 0, () -> {}));
   }
 
   @Test

@@ -178,6 +178,9 @@ class SqlChangesTest extends StoreServers {
     sql("t", "UPDATE t SET s = 'c' WHERE id = 2");
     sql("t", "DELETE FROM t WHERE id = 3");
     sql("t", "DELETE FROM t WHERE FALSE");
+    assertThat(sql("w", "CREATE TABLE w AS SELECT NOW() AS a, NOW() AS b")).isEqualTo("1");
+    assertThat(sql("w", "INSERT INTO w VALUES (NOW(), NULL)")).isEqualTo("1");
+    assertThat(sql("w", "UPDATE w SET b = NOW() + INTERVAL 1 DAY")).isEqualTo("2");
     sql("u t", "CREATE TABLE u AS TABLE t");
     sql("v t", "CREATE TABLE v AS TABLE t");
     sql("v", "DROP TABLE v");

@@ -48,6 +48,19 @@ class SqlFunctionsTest extends CommandTest {
   }
 
   @Test
+  void now_isTheTimeOfEachChangeAndLookUp() {
+    for (int id = 3; id < 6; id++) {
+      clock.advanceMillis(Times.DAY_US / 1000 + 7);
+      assertThat(sql("INSERT INTO t VALUES (?, 'new', NOW())", "" + id)).isEqualTo(1L);
+      assertThat(sql("UPDATE t SET s = NOW()::TEXT WHERE NOW() - seen < INTERVAL 1 HOUR"))
+          .isEqualTo(1L);
+      assertThat(sql("SELECT s, seen, NOW() FROM t WHERE id = " + id))
+          .isEqualTo(list(now(), now(), now()));
+    }
+    assertThat(sql("DELETE FROM t WHERE seen < NOW() - '36 hours'::INTERVAL")).isEqualTo(3L);
+  }
+
+  @Test
   void parameters_areArguments() {
     assertThat(sql("SELECT STRING_AGG(s, ? ORDER BY id), QUANTILE_DISC(id, ?) FROM t", "+", "0.9"))
         .isEqualTo(list("a-b+c-d", 2L));
@@ -66,6 +79,36 @@ class SqlFunctionsTest extends CommandTest {
                 "2",
                 "2024-01-01"))
         .isEqualTo(list(14L, "2024-01-01 01:00:00"));
+  }
+
+  @Test
+  void parameters_withoutAType_areTexts() {
+    assertThat(
+            sql(
+                "SELECT REPLACE(s, ?, ?), ? FROM t WHERE s LIKE '%' || ? || '%' AND s = LOWER(?)",
+                "-", "+", "07", "-d", "C-D"))
+        .isEqualTo(list("c+d", "07"));
+  }
+
+  @Test
+  void parameters_besideADate_areDays() {
+    assertThat(sql("SELECT ? - DATE '2024-01-01'", "2024-01-05")).isEqualTo(list(4L));
+    assertThat(
+            sql("SELECT DATE '2024-01-31' + ?, ? + CURRENT_DATE - ? - CURRENT_DATE", "1", "5", "3"))
+        .isEqualTo(list("2024-02-01", 2L));
+  }
+
+  @Test
+  void parameters_thatCalciteRepeats_countOnce() {
+    assertThat(sql("SELECT NULLIF(?, 'a'), NULLIF(?, '')", "a", "b")).isEqualTo(list(null, "b"));
+  }
+
+  @Test
+  void insertion_mayHaveAConditionAndNoTable() {
+    String statement =
+        "INSERT INTO t SELECT ?, 'e', NOW() WHERE NOT EXISTS (SELECT 1 FROM t WHERE id = ?)";
+    assertThat(sql(statement, "3", "3")).isEqualTo(1L);
+    assertThat(sql(statement, "3", "3")).isEqualTo(0L);
   }
 
   @Test

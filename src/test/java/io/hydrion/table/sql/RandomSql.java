@@ -63,6 +63,20 @@ final class RandomSql {
   private static final String[] DATE_UNITS = {"YEAR", "QUARTER", "MONTH", "WEEK", "DAY"};
   private static final String[] TIME_UNITS = {"HOUR", "MINUTE", "SECOND"};
   private static final String[] FRACTIONS = {"MILLISECOND", "MICROSECOND"};
+
+  private static final String[] TRUTHS = {
+    "(NOT %s)", "(%s IS TRUE)", "(%s IS NOT TRUE)", "(%s IS FALSE)", "(%s IS NOT FALSE)"
+  };
+
+  /** Other names of units. */
+  private static final String[] SHORT_UNITS =
+      "y yr yrs years mon mons w d days h hr hrs m min mins s sec secs ms us".split(" ", -1);
+
+  /** The functions that give a field of a time. */
+  private static final String[] FIELDS =
+      "YEAR QUARTER MONTH WEEK DAY DAYOFMONTH DAYOFWEEK DAYOFYEAR HOUR MINUTE SECOND"
+          .split(" ", -1);
+
   private static final String[] COMPARISONS = {" = ", " <> ", " < ", " <= ", " > ", " >= "};
 
   /** A piece of a query that each side spells in its own way: ours, then DuckDB's. */
@@ -217,6 +231,12 @@ final class RandomSql {
                 case TEXT -> " || ', it''s where'";
                 default -> "";
               };
+      case 5, 6 -> {
+        // Not numbers, which might outgrow their columns.
+        Value old = new Value(ofKind(columns, kind), kind, true);
+        Value computed = old.isNumber() ? old : value(columns, old, 1, true);
+        yield computed.kind == kind ? computed.sql : old.sql;
+      }
       default -> ofKind(columns, kind);
     };
   }
@@ -558,8 +578,10 @@ final class RandomSql {
         String text = "CAST(" + ofKind(columns, oneIn(3) ? Kind.I64 : Kind.TEXT) + " AS VARCHAR)";
         String first = distinct.isEmpty() ? of.sql + any(", ", " DESC, ", " NULLS FIRST, ") : "";
         String order = " ORDER BY " + first + text + direction;
-        yield new Value(
-            "STRING_AGG(" + distinct + text + any("", ", ''", ", ' ü '") + order, Kind.TEXT, true);
+        String start = oneIn(3) ? either("LISTAGG(", "STRING_AGG(") : "STRING_AGG(";
+        String end = start.equals("STRING_AGG(") ? "" : either(") WITHIN GROUP (", "");
+        String separator = any("", ", ''", ", ' ü '");
+        yield new Value(start + distinct + text + separator + end + order, Kind.TEXT, true);
       }
     };
   }
@@ -582,7 +604,7 @@ final class RandomSql {
     String frame = isRows ? total + " ROWS " + frame(Kind.I64) : order + " RANGE " + frame(by.kind);
     Value shown = exact(columns, 0);
     Value call =
-        switch (random.nextInt(isRows ? 10 : 7)) {
+        switch (random.nextInt(isRows ? 11 : 7)) {
           case 0 ->
               new Value(
                   "COUNT(" + any("*", shown.sql, "DISTINCT " + shown.sql) + ")" + OVER,
@@ -604,9 +626,13 @@ final class RandomSql {
                   "NTILE(" + any("1", "3", "7", "1000") + ")" + window + total + ")",
                   Kind.I64,
                   true);
+          case 8 ->
+              new Value(
+                  "STRING_AGG(" + ofKind(columns, Kind.TEXT) + ", '+')" + OVER, Kind.TEXT, true);
           default -> {
             String name = any("FIRST_VALUE(%s", "LAST_VALUE(%s", "NTH_VALUE(%s, 2");
-            String end = oneIn(2) ? ")" : either(") IGNORE NULLS", " IGNORE NULLS)");
+            String end =
+                any(")", ")", " IGNORE NULLS)", either(") IGNORE NULLS", " IGNORE NULLS)"));
             yield new Value(name.formatted(shown.sql) + end + OVER, shown.kind, true);
           }
         };
@@ -886,7 +912,9 @@ final class RandomSql {
                     true);
             case 0 -> new Value("UPPER(" + a + ")", of.kind, true);
             case 1 -> new Value("LOWER(" + a + ")", of.kind, true);
-            case 2 -> new Value(any("CHAR_LENGTH(", "LENGTH(") + a + ")", Kind.I64, true);
+            case 2 ->
+                new Value(
+                    any("CHAR_LENGTH(", "CHARACTER_LENGTH(", "LENGTH(") + a + ")", Kind.I64, true);
             case 3 -> new Value("(" + a + " || " + ofKind(columns, of.kind) + ")", of.kind, true);
             case 4 -> new Value("REPLACE(" + a + ", 'a', 'oo')", of.kind, true);
             default -> {
@@ -898,7 +926,9 @@ final class RandomSql {
       case DATE, TIMESTAMP -> oneIn(2) ? time(columns, of) : calendar(columns, of);
       case BOOL ->
           oneIn(2)
-              ? new Value("(NOT " + a + ")", of.kind, true)
+              ? oneIn(3)
+                  ? new Value(a + any("::INT", "::BIGINT"), Kind.I64, true)
+                  : new Value(any(TRUTHS).formatted(a), of.kind, true)
               : new Value("(" + condition(columns, depth - 1, 0) + ")", of.kind, true);
       case BYTES -> of;
     };
@@ -938,7 +968,10 @@ final class RandomSql {
       }
       case 5 ->
           new Value(
-              any("REGEXP_MATCHES(", "REGEXP_FULL_MATCH(")
+              any(
+                      "REGEXP_MATCHES(",
+                      "REGEXP_FULL_MATCH(",
+                      either("REGEXP_LIKE(", "REGEXP_MATCHES("))
                   + a
                   + ", "
                   + regex
@@ -947,7 +980,9 @@ final class RandomSql {
               true);
       case 6 ->
           new Value(
-              "REGEXP_EXTRACT(" + a + ", " + regex + any(")", ", " + group + ")"), Kind.TEXT, true);
+              "REGEXP_EXTRACT(" + a + ", " + regex + any(")", ", " + group + any(")", ", 'i')")),
+              Kind.TEXT,
+              true);
       case 7 ->
           new Value(
               "REGEXP_REPLACE("
@@ -966,7 +1001,9 @@ final class RandomSql {
     String a = of.sql;
     if (of.isNumber()) {
       return oneIn(2)
-          ? new Value("(" + a + ")::FLOAT8", Kind.F64, true)
+          ? oneIn(2)
+              ? new Value("(" + a + ")::FLOAT8", Kind.F64, true)
+              : new Value("(" + a + " % 1000)::NUMERIC", Kind.DECIMAL, true)
           : new Value("TRY_CAST(" + a + "::BIGINT AS DECIMAL(3, 1))", Kind.DECIMAL, true);
     }
     return of.kind == Kind.TEXT
@@ -982,15 +1019,21 @@ final class RandomSql {
     String unit = any(oneIn(2) ? DATE_UNITS : oneIn(2) ? TIME_UNITS : FRACTIONS);
     String count = "CAST(" + ofKind(columns, Kind.I64) + " % 90 AS INTEGER)";
     String elapsed = "(" + a + "::TIMESTAMP - " + other + "::TIMESTAMP)";
+    String word = oneIn(2) ? unit : any(SHORT_UNITS);
     int n = random.nextInt(200);
-    return switch (random.nextInt(10)) {
+    return switch (random.nextInt(13)) {
+      case 10 -> new Value(any(FIELDS) + "(" + a + ")", Kind.I64, true);
+      case 11 -> typed("DATE_TRUNC('" + word + "', " + a + ")", Kind.TIMESTAMP);
+      case 12 -> new Value("DATE_PART('" + word + "', " + a + ")", Kind.I64, true);
       case 0, 1, 2 -> {
         String interval =
             any(
                 "INTERVAL " + n + " " + unit,
                 "INTERVAL '-" + n + " " + unit + "s'",
-                "'" + n + " " + unit + "'::INTERVAL",
-                "INTERVAL (" + count + ") " + any(DATE_UNITS),
+                "'" + n + " " + word + "'::INTERVAL",
+                "CAST('" + n + " " + word + "' AS INTERVAL)",
+                either("INTERVAL '2:03:04.5' HOUR TO SECOND", "INTERVAL '7384.5 seconds'"),
+                "INTERVAL (" + count + ") " + any(oneIn(2) ? DATE_UNITS : TIME_UNITS),
                 "INTERVAL '1 year " + n + " mons -3 days 04:05:06.000007'",
                 "INTERVAL '1.5 days 0.25 seconds'",
                 either("INTERVAL '1-2' YEAR TO MONTH", "INTERVAL '14 months'"),
@@ -1007,11 +1050,11 @@ final class RandomSql {
       case 4 ->
           oneIn(2)
               ? new Value("(" + a + "::DATE - " + other + "::DATE)", Kind.I64, true)
-              : new Value("LAST_DAY(" + a + ")", Kind.DATE, true);
+              : new Value(any("LAST_DAY(", "DATE(") + a + ")", Kind.DATE, true);
       case 5, 6 -> {
         String start =
             oneIn(2)
-                ? any("DATE_DIFF('", "DATEDIFF('") + unit + "'"
+                ? any("DATE_DIFF('", "DATEDIFF('") + word + "'"
                 : either("TIMESTAMPDIFF(" + unit, "DATE_SUB('" + unit + "'");
         yield new Value("(" + start + ", " + a + ", " + other + ") % 100003)", Kind.I64, true);
       }
@@ -1022,11 +1065,13 @@ final class RandomSql {
               true);
       case 8 ->
           new Value(
-              "(FLOOR(EXTRACT(EPOCH FROM " + any(a, elapsed) + "))::BIGINT % 100003)",
+              any("(FLOOR(EXTRACT(EPOCH FROM ", "(FLOOR(DATE_PART('epoch', ")
+                  + any(a, elapsed)
+                  + "))::BIGINT % 100003)",
               Kind.I64,
               true);
       default -> {
-        String field = oneIn(2) ? unit : any("DOW", "DOY", "ISOYEAR");
+        String field = oneIn(2) ? unit : any("DOW", "DOY", "ISODOW", "ISOYEAR");
         yield new Value(
             any("EXTRACT(%s FROM %s)", "DATE_PART('%s', %s)").formatted(field, a), Kind.I64, true);
       }
@@ -1072,7 +1117,7 @@ final class RandomSql {
       }
       case 4 -> typed("DATE_TRUNC('" + unit + "', " + a + ")", Kind.TIMESTAMP);
       case 5 -> {
-        String day = of.kind == Kind.DATE ? any(DATE_UNITS) : unit;
+        String day = of.kind == Kind.DATE ? any(DATE_UNITS) : anyUnit;
         String start = either("FLOOR(", "DATE_TRUNC('" + day + "', ");
         yield typed(start + a + either(" TO " + day, "") + ")", of.kind);
       }

@@ -271,6 +271,17 @@ class SqlTest {
         "SELECT COALESCE(LAG(NULLIF(id, 1), 1, 0) OVER (ORDER BY id), -1) FROM people",
         "SELECT LEAD(name, 1, 'x') OVER (ORDER BY id) IS NULL FROM people",
         "SELECT FLOOR(LOG10(1000))",
+        "SELECT 1 IS DISTINCT FROM 2, (SELECT MAX(id) FILTER (WHERE active) FROM people) WHERE 1 <"
+            + " 2 UNION ALL SELECT TRUE, EXTRACT(DAY FROM DATE '2024-01-31') WHERE 1 > 2",
+        "SELECT id FROM people WHERE EXISTS (SELECT 1 WHERE boss = 1)",
+        "SELECT pay::NUMERIC, ROUND((score / 7)::DECIMAL, 2), TRY_CAST('1.25' AS DEC) FROM people",
+        "SELECT SUM(active::INT), SUM(CAST(pay > 20 AS BIGINT)) FROM people",
+        "SELECT DATE(seen), DAY(born), DATE_TRUNC('days', seen) FROM people",
+        "SELECT DATE_DIFF('day', '2000-01-01', born), DATEDIFF('h', seen, '2024-01-01 10:00:00')"
+            + " FROM people",
+        "SELECT DATE_PART('epoch', seen - TIMESTAMP '2020-01-01 00:00:00') FROM people",
+        "SELECT seen - CAST('1 day 2 hours' AS INTERVAL) FROM people",
+        "SELECT LAST_VALUE(rank IGNORE NULLS) OVER (ORDER BY id) FROM people",
         "SELECT EXISTS (SELECT 1 FROM nothing), (SELECT MAX(task) FROM tasks WHERE person = id)"
             + " FROM people",
         "SELECT (SELECT MAX(task) FROM tasks WHERE person = id OR TRUE) FROM people",
@@ -453,7 +464,7 @@ class SqlTest {
       {"SELECT seen + INTERVAL '1' DAY * 1.5 FROM people", "whole number"},
       {"SELECT COUNT(*) FROM tasks t GROUP BY ROLLUP(kind, t.KIND)", "repeat a key"},
       {"SELECT INTERVAL '1' DAY", "added to a time"},
-      {"SELECT CAST((seen - seen) DAY AS INT) FROM people", "added to a time"},
+      {"SELECT CAST((seen - seen) DAY AS TEXT) FROM people", "added to a time"},
       {"SELECT DATE_TRUNC('age', born) FROM people", "the unit must be"},
       {"SELECT DATE_TRUNC(name, born) FROM people", "the unit must be"},
       {"SELECT LEAST(id" + ", id".repeat(16) + ") FROM people", "1 to 16 arguments"},
