@@ -36,6 +36,10 @@ public final class ActiveExpiry {
   private final Worker worker;
   private int nextShard;
   private final AtomicInteger suspensions = new AtomicInteger();
+
+  /** Held during a step, within the lock of its shard. */
+  private final Object stepping = new Object();
+
   private volatile boolean active = true;
   private volatile boolean isPaused;
   private volatile long timeCapReached;
@@ -48,14 +52,20 @@ public final class ActiveExpiry {
     worker = new Worker(context);
   }
 
-  /** Turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE). */
+  /** Turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE), after the step that is running. */
   public void setActive(boolean value) {
-    active = value;
+    synchronized (stepping) {
+      active = value;
+    }
   }
 
   /** Whether expired keys are to be removed without a command. */
   public boolean isActive() {
-    return active && suspensions.get() == 0 && flags.expiresKeys();
+    return isOn() && flags.expiresKeys();
+  }
+
+  private boolean isOn() {
+    return active && suspensions.get() == 0;
   }
 
   /** Stops or resumes all cycles (DEBUG PAUSE-CRON). */
@@ -131,7 +141,7 @@ public final class ActiveExpiry {
   /** Removes expired keys and fields, for at most this many nanoseconds. */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the cron thread counts
   public void run(long budgetNs) {
-    if (active && suspensions.get() == 0 && flags.expiresLocalKeys()) {
+    if (isOn() && flags.expiresLocalKeys()) {
       expireLocalKeys();
     }
     if (!isActive()) {
@@ -267,10 +277,12 @@ public final class ActiveExpiry {
     executor.begin(worker, shard.index());
     try {
       Partition partition = shard.partition(database);
-      if (partition != null && mayRun.test(flags)) { // checked again, under the lock
-        Database db = worker.request().db();
-        db.select(database);
-        looked = step.run(partition, db);
+      synchronized (stepping) {
+        if (partition != null && isOn() && mayRun.test(flags)) { // checked again, under the lock
+          Database db = worker.request().db();
+          db.select(database);
+          looked = step.run(partition, db);
+        }
       }
     } finally {
       executor.end(worker);

@@ -1,0 +1,58 @@
+package io.hydrion.execution.expiry;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.store.Entry;
+import io.hydrion.store.KeyListener;
+import io.hydrion.store.Partition;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestClient;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ActiveExpiryTest {
+  private static final int KEYS = 2000;
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void cycle_endsWithTheStepInWhichItIsStopped(boolean suspends) {
+    ManualClock clock = new ManualClock();
+    try (Engine engine = TestClient.newEngine(clock)) {
+      ActiveExpiry expiry = EngineParts.expiry(engine);
+      expiry.setPaused(true);
+      TestClient client = new TestClient(engine);
+      for (int i = 0; i < KEYS; i++) {
+        client.call("SET", "k" + i, "v", "PX", "1");
+      }
+      engine
+          .context()
+          .keyListeners()
+          .add(
+              new KeyListener() {
+                @Override
+                public void keyChanged(int database, Entry entry, Change change) {
+                  if (suspends) {
+                    expiry.suspend();
+                  } else {
+                    expiry.setActive(false);
+                  }
+                }
+
+                @Override
+                public void partitionReplaced(
+                    int shard,
+                    int database,
+                    @Nullable Partition before,
+                    @Nullable Partition after,
+                    Replacement why,
+                    long nowMillis) {}
+              });
+      clock.advanceMillis(2);
+      expiry.run(1);
+      assertThat((Long) client.call("DBSIZE")).isBetween(KEYS - 200L, KEYS - 1L);
+    }
+  }
+}
