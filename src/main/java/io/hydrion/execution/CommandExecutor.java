@@ -489,7 +489,11 @@ public final class CommandExecutor {
     invoke(worker, request, handlers[request.command().id()], worker.out());
   }
 
-  /** Replays a command of an append log, only for its effects on keys. */
+  /**
+   * Replays a command of an append log, only for its effects on keys.
+   *
+   * @throws StoreFullException when the heap has no room for them
+   */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
     if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
@@ -509,11 +513,6 @@ public final class CommandExecutor {
       throw new IOException(e.getMessage(), e);
     } catch (CommandError e) {
       worker.out().error(e.getMessage());
-    } catch (StoreFullException e) {
-      throw new IOException(
-          "Out of memory while running the append only file again. Its files are unchanged. Start"
-              + " with more memory; a lower maxmemory applies after loading.",
-          e);
     } finally {
       request.db().closeDrafts();
       worker.locks().release();

@@ -44,6 +44,11 @@ public final class Errors {
 
   private Errors() {}
 
+  /** Whether an error tells of a lack of memory, which another server may not have had. */
+  public static boolean isOutOfMemory(String error) {
+    return error.startsWith("OOM ");
+  }
+
   public static String wrongArity(String command) {
     return "ERR wrong number of arguments for '" + command + "' command";
   }

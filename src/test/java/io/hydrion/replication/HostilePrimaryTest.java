@@ -15,9 +15,12 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -33,6 +36,7 @@ class HostilePrimaryTest {
   @TempDir Path directory;
 
   private final AtomicInteger connections = new AtomicInteger();
+  private final List<String> requests = new CopyOnWriteArrayList<>();
   private ServerSocket primary;
   private Hydrion server;
   private volatile String answer = "";
@@ -72,6 +76,7 @@ class HostilePrimaryTest {
         out.write("+OK\r\n".getBytes(ISO_8859_1));
         continue;
       }
+      requests.add(words);
       out.write(answer.getBytes(ISO_8859_1));
       if (answer.endsWith("...")) {
         byte[] more = "x".repeat(64 * 1024).getBytes(ISO_8859_1);
@@ -81,6 +86,21 @@ class HostilePrimaryTest {
       }
       return;
     }
+  }
+
+  @Test
+  void changeThatFindsNoMemory_isFollowedByAFullSync() throws IOException {
+    answer =
+        "+FULLRESYNC "
+            + ID
+            + " 5\r\n$18\r\nREDIS0011\u00ff\0\0\0\0\0\0\0\0"
+            + new String(
+                RawSocket.encode("DEBUG", "ERROR", "OOM no room for the rows"), ISO_8859_1);
+    try (RawSocket client = new RawSocket(server.port())) {
+      client.call("REPLICAOF", "127.0.0.1", "" + primary.getLocalPort());
+    }
+    await().atMost(PATIENCE).until(() -> requests.size() > 1);
+    assertThat(requests.get(1)).doesNotContain(ID);
   }
 
   @ParameterizedTest

@@ -108,7 +108,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   private void failed(Request request, String text) {
     hasFailed = true;
-    if (text.equals(Errors.OUT_OF_MEMORY)
+    if (Errors.isOutOfMemory(text)
         || text.equals(Errors.DB_INDEX)
         || text.startsWith(TierException.PREFIX)) {
       hasDiverged = true;

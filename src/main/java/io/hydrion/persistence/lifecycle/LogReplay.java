@@ -14,8 +14,10 @@ import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import org.apache.logging.log4j.LogManager;
@@ -55,7 +57,15 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
     worker.out().setMuted(true);
+    worker.out().setErrorListener(LogReplay::failIfOutOfMemory);
     commands = new RecordedCommands(context, worker, session);
+  }
+
+  /** To go on would lose an acknowledged change. */
+  private static void failIfOutOfMemory(String error) {
+    if (Errors.isOutOfMemory(error)) {
+      throw new StoreFullException(error);
+    }
   }
 
   @Override
@@ -124,7 +134,14 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   @Override
   public void run(Request request, int end) throws IOException {
-    executor.replay(worker, request);
+    try {
+      executor.replay(worker, request);
+    } catch (StoreFullException e) {
+      throw new IOException(
+          "Out of memory while running the append only file again. Its files are unchanged. Start"
+              + " with more memory; a lower maxmemory applies after loading.",
+          e);
+    }
     KeyspaceLoader.delay(delayNanos);
   }
 
