@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
@@ -322,6 +323,20 @@ class FullCacheTest {
       await().atMost(TIMEOUT).until(() -> client.info().contains("master_link_status:up"));
       assertThat(client.dbSize()).isEqualTo(6000);
     }
+  }
+
+  @Test
+  void backlogOfAFullServer_keepsOnlyWhatFits() throws IOException {
+    start(true, "--repl-backlog-size 120mb --repl-diskless-sync-delay 0");
+    assertThat(write(200 * MB, 100_000)).isPositive();
+    try (RawSocket replica = new RawSocket(port)) {
+      replica.send("PSYNC", "?", "-1");
+      await().atMost(TIMEOUT).until(() -> info("repl_backlog_active") == 1);
+    }
+    for (int i = 0; i < 1000; i++) {
+      client.publish(key(0), value(i, 100_000));
+    }
+    assertThat(info("repl_backlog_histlen")).isLessThan(40L * MB);
   }
 
   @Test

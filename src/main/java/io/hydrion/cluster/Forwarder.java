@@ -3,11 +3,14 @@ package io.hydrion.cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.ArrayList;
@@ -45,6 +48,7 @@ final class Forwarder implements ClusterState.Forwarding {
   private static final byte[] ASKING = RespWriter.command("ASKING");
   private static final byte[] UNWATCH = RespWriter.command("UNWATCH");
   private static final byte[] UNBLOCKED = Bytes.of(":1\r\n");
+  static final byte[] NO_MEMORY = Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n");
   private static final byte[] UNREACHABLE =
       Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
 
@@ -217,7 +221,16 @@ final class Forwarder implements ClusterState.Forwarding {
       take(call, null);
       return;
     }
-    byte[] commands = target == null ? call.commands : Bytes.concat(ASKING, call.commands);
+    byte[] commands;
+    try {
+      commands =
+          target == null
+              ? call.commands
+              : Copies.make(call.bytes(), () -> Bytes.concat(ASKING, call.commands));
+    } catch (StoreFullException e) {
+      take(call, NO_MEMORY);
+      return;
+    }
     int count = target == null ? call.count : call.count + 1;
     if (call.kind.isPooled()) {
       transport

@@ -10,11 +10,16 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,8 +32,12 @@ final class NotificationRelay {
    * be switched in a failover or a move.
    */
 
+  private static final Logger LOG = LogManager.getLogger(NotificationRelay.class);
+
   /** How the channels of all notifications begin. */
   private static final List<String> PREFIXES = List.of("__key", "__subkey");
+
+  private static final int PREFIX_MAX = 8;
 
   private static final byte[] LISTEN = RespWriter.command("REPLCONF", "cluster-notifications", "1");
   private static final ForwardedClient NODE = ForwardedClient.node(new NoOutput(), true);
@@ -121,7 +130,8 @@ final class NotificationRelay {
     boolean isPattern = name.equals("psubscribe");
     if (isPattern || name.equals("subscribe")) {
       for (int i = 1; i < request.argc(); i++) {
-        if (mayNotify(request.copy(i), isPattern)) {
+        byte[] start = Bytes.of(request.text(i, PREFIX_MAX));
+        if (mayNotify(start, isPattern)) {
           request.session().cluster().setHearsAllNodes();
           return start();
         }
@@ -208,8 +218,20 @@ final class NotificationRelay {
   }
 
   private void deliver(byte[] push) {
-    if (new RespReader(push, push.length).next() instanceof List<?> message
-        && message.size() == 3
+    List<?> message;
+    try {
+      message =
+          Copies.make(
+              push.length,
+              () ->
+                  new RespReader(push, push.length).next() instanceof List<?> words
+                      ? words
+                      : List.of());
+    } catch (StoreFullException e) {
+      LOG.warn("A keyspace event of another node is not published: {}", e.getMessage());
+      return;
+    }
+    if (message.size() == 3
         && message.get(1) instanceof byte[] channel
         && message.get(2) instanceof byte[] payload) {
       context.pubSub().notifyFromOtherNode(channel, payload);

@@ -10,8 +10,6 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.memory.BufferPool;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -200,7 +198,7 @@ final class Proxy {
       try {
         call = call(request, kind, slot, isAlone);
       } catch (ReplyTooLargeException e) {
-        delivery(request, isAlone).accept(Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n"));
+        delivery(request, isAlone).accept(Forwarder.NO_MEMORY);
         return;
       }
       forwarder.send(call, topology, asks);
@@ -225,7 +223,13 @@ final class Proxy {
     if (forwarder.watchedSlot() >= 0) {
       slots.set(forwarder.watchedSlot());
     }
-    Call call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
+    Call call;
+    try {
+      call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
+    } catch (ReplyTooLargeException e) {
+      delivery(request, true).accept(Forwarder.NO_MEMORY);
+      return;
+    }
     if (slots.cardinality() > 1 || !session.watched().watchesOnly(call.slot())) {
       call.then().accept(CROSS_SLOT);
     } else if (session.watched().watchedKeys() > 0
@@ -240,7 +244,7 @@ final class Proxy {
     Session session = request.session();
     RespWriter commands = new RespWriter();
     int count = write(request, commands);
-    byte[] bytes = copy(commands);
+    byte[] bytes = commands.toBytes();
     int selected = selectedAfter(request);
     if (selected == StoreCheck.UNKNOWN) {
       return new Call(
@@ -276,15 +280,6 @@ final class Proxy {
           }
         });
     return selected[0];
-  }
-
-  private static byte[] copy(RespWriter commands) {
-    byte[] copy = BufferPool.tryAllocate(commands.length());
-    if (copy == null) {
-      throw new ReplyTooLargeException(); // as if the writer had found no room
-    }
-    System.arraycopy(commands.bytes(), 0, copy, 0, copy.length);
-    return copy;
   }
 
   private static boolean stays(Request request) {
@@ -345,10 +340,16 @@ final class Proxy {
 
   /** Moves a blocked client's wait to the node that now has the slot. */
   void forwardBlocked(Session session, QueuedCommand command, int slot) {
-    RespWriter out = new RespWriter();
-    write(command, out);
     Consumer<byte[]> then = reply -> Blocking.release(session, reply, 0, null);
-    Call call = new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, out.toBytes(), 1, then);
+    Call call;
+    try {
+      RespWriter out = new RespWriter();
+      write(command, out);
+      call = new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, out.toBytes(), 1, then);
+    } catch (ReplyTooLargeException e) {
+      then.accept(Forwarder.NO_MEMORY);
+      return;
+    }
     forwarder(session).send(call, cluster.view().topology(), false);
   }
 
@@ -377,7 +378,7 @@ final class Proxy {
     }
     RespWriter command = new RespWriter();
     request.writeTo(command);
-    byte[] bytes = copy(command);
+    byte[] bytes = command.toBytes();
     ForwardedClient caller = ForwardedClient.of(request.session());
     TopologyView view = cluster.view();
     for (Node node : view.topology().nodes()) {

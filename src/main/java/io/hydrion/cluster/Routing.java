@@ -7,8 +7,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
+import io.hydrion.util.Bytes;
 
 /** Where a command, or a transaction, has to run. Determined under the locks of its keys. */
 final class Routing implements Request.Route {
@@ -39,7 +38,12 @@ final class Routing implements Request.Route {
   private boolean isCrossing;
   private boolean hasSeveral;
   private boolean isChannel;
-  private byte @Nullable [] first;
+
+  // The name of the first key, within its command.
+  private byte[] first = Bytes.EMPTY;
+  private int firstOffset;
+  private int firstLength;
+
   private int missing;
   private int existing;
 
@@ -58,12 +62,17 @@ final class Routing implements Request.Route {
     isChannel |= request.command().has(CommandFlags.PUBSUB);
     if (slot == NONE) {
       slot = keySlot;
-      first = request.copy(argument);
+      first = request.bytes();
+      firstOffset = request.offset(argument);
+      firstLength = request.length(argument);
     } else if (slot != keySlot) {
       isCrossing = true;
       return;
     } else if (!hasSeveral) {
-      hasSeveral = !Arrays.equals(first, request.copy(argument));
+      hasSeveral =
+          request.length(argument) != firstLength
+              || !Bytes.equal(
+                  first, firstOffset, request.bytes(), request.offset(argument), firstLength);
     }
     if (view.topology().target(slot) != null && !isChannel) {
       if (exists(request, request.key(argument, entry))) {

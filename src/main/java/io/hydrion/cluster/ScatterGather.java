@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.cluster.Forwarder.NO_MEMORY;
+
 import io.hydrion.cluster.Forwarder.Call;
 import io.hydrion.cluster.Forwarder.Kind;
 import io.hydrion.cluster.topology.Node;
@@ -8,29 +10,33 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.protocol.Errors;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Runs commands that span several nodes: each node does its part, and the replies are merged. */
 final class ScatterGather {
-  /** Merges the partial replies; each part lists the keys it covers. */
+  /** Merges the partial replies, given the number of the part that each key is in. */
   private interface Merge {
-    byte[] merge(List<byte[]> replies, List<List<Integer>> keys);
+    byte[] merge(List<byte[]> replies, int[] partOfKey);
   }
 
   /** Commands whose keys may be in any slots. */
@@ -69,7 +75,11 @@ final class ScatterGather {
 
   private static final String SCAN = "scan";
 
-  private static final byte[] NO_MEMORY = Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n");
+  /** What the command for one slot takes on its way, besides its words. */
+  private static final int PART_BYTES = 1024;
+
+  /** Words are written to an array that grows, and then copied. */
+  private static final int WORD_COPIES = 3;
 
   /*
    * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
@@ -119,6 +129,16 @@ final class ScatterGather {
 
   /** Runs a command while its client waits. */
   static void run(Forwarder forwarder, TopologyView view, Request request, Consumer<byte[]> then) {
+    try {
+      send(forwarder, view, request, then);
+    } catch (ReplyTooLargeException | StoreFullException e) {
+      then.accept(NO_MEMORY);
+    }
+  }
+
+  /** Sends nothing before all parts have found room on the heap. */
+  private static void send(
+      Forwarder forwarder, TopologyView view, Request request, Consumer<byte[]> then) {
     Topology topology = view.topology();
     ForwardedClient caller = ForwardedClient.of(request.session());
     String name = request.command().fullName();
@@ -130,31 +150,74 @@ final class ScatterGather {
     } else if (byNode != null) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes = CODE.containsKey(name) ? runningCode(view, request) : primaries(topology);
-      Gathering gathering = new Gathering(forwarder, nodes.size(), List.of(), byNode, then);
+      Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
         forwarder.ask(
             caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
       }
     } else if (byKey != null) {
-      Map<Integer, List<Integer>> bySlot = new TreeMap<>();
       int step = name.equals(MSET) ? 2 : 1;
-      for (int i = 1; i < request.argc(); i++) {
-        int key = i - (i - 1) % step;
-        bySlot.computeIfAbsent(request.slot(key), slot -> new ArrayList<>()).add(i);
-      }
-      List<List<Integer>> keys = List.copyOf(bySlot.values());
-      Gathering gathering = new Gathering(forwarder, keys.size(), keys, byKey, then);
-      int part = 0;
-      for (Map.Entry<Integer, List<Integer>> each : bySlot.entrySet()) {
-        RespWriter out = new RespWriter();
-        out.array(1 + each.getValue().size());
-        out.bulk(request.copy(0));
-        each.getValue().forEach(i -> out.bulk(request.copy(i)));
-        Call call =
-            new Call(caller, Kind.LONG, each.getKey(), out.toBytes(), 1, gathering.part(part++));
-        forwarder.send(call, topology, false);
+      int keys = Math.ceilDiv(request.argc() - 1, step);
+      int[] partOfKey = Copies.make((long) Integer.BYTES * keys, () -> new int[keys]);
+      List<Part> parts = split(request, step, partOfKey);
+      Gathering gathering = new Gathering(forwarder, parts.size(), partOfKey, byKey, then);
+      for (int i = 0; i < parts.size(); i++) {
+        Part part = parts.get(i);
+        forwarder.send(
+            new Call(caller, Kind.LONG, part.slot, part.command, 1, gathering.part(i)),
+            topology,
+            false);
       }
     }
+  }
+
+  /** The command for the keys of one slot. */
+  private static final class Part {
+    final int number;
+    final int slot;
+    int words = 1;
+    byte[] command = Bytes.EMPTY;
+
+    Part(int number, int slot) {
+      this.number = number;
+      this.slot = slot;
+    }
+  }
+
+  /**
+   * Makes a command for each slot, and notes which one each key is in.
+   *
+   * @param step the number of words for each key
+   */
+  private static List<Part> split(Request request, int step, int[] partOfKey) {
+    Map<Integer, Part> bySlot = new LinkedHashMap<>();
+    for (int key = 0; key < partOfKey.length; key++) {
+      Part part =
+          bySlot.computeIfAbsent(
+              request.slot(1 + key * step), slot -> new Part(bySlot.size(), slot));
+      part.words += Math.min(step, request.argc() - 1 - key * step);
+      partOfKey[key] = part.number;
+    }
+    long bytes = (long) WORD_COPIES * request.byteCount() + (long) PART_BYTES * bySlot.size();
+    if (bytes > SlabAllocator.SMALL_MAX
+        && !Heap.hasReserveFor(bytes)) { // nobody checks short parts
+      throw new StoreFullException(bytes);
+    }
+    List<Part> parts = List.copyOf(bySlot.values());
+    List<RespWriter> commands = new ArrayList<>();
+    for (Part part : parts) {
+      RespWriter out = new RespWriter();
+      out.array(part.words);
+      out.bulk(request.bytes(), request.offset(0), request.length(0));
+      commands.add(out);
+    }
+    for (int i = 1; i < request.argc(); i++) {
+      commands
+          .get(partOfKey[(i - 1) / step])
+          .bulk(request.bytes(), request.offset(i), request.length(i));
+    }
+    parts.forEach(part -> part.command = commands.get(part.number).toBytes());
+    return parts;
   }
 
   static List<Node> primaries(Topology topology) {
@@ -279,12 +342,12 @@ final class ScatterGather {
     return Bytes.parseLong(reply, 1, afterLine(reply, 0) - 3);
   }
 
-  private static byte[] first(List<byte[]> replies, List<List<Integer>> keys) {
+  private static byte[] first(List<byte[]> replies, int[] partOfKey) {
     return replies.getFirst();
   }
 
   /** One of the random keys; they also make the choice random. */
-  private static byte[] any(List<byte[]> replies, List<List<Integer>> keys) {
+  private static byte[] any(List<byte[]> replies, int[] partOfKey) {
     List<byte[]> found = replies.stream().filter(r -> r[0] == '$' && r[1] != '-').toList();
     return found.isEmpty()
         ? replies.getFirst()
@@ -292,7 +355,7 @@ final class ScatterGather {
   }
 
   /** The smallest integer; for arrays of integers, the smallest one at each position. */
-  private static byte[] least(List<byte[]> replies, List<List<Integer>> keys) {
+  private static byte[] least(List<byte[]> replies, int[] partOfKey) {
     List<String[]> lines = replies.stream().map(r -> Bytes.string(r).split("\r\n")).toList();
     StringBuilder out = new StringBuilder();
     for (int i = 0; i < lines.getFirst().length; i++) {
@@ -305,13 +368,13 @@ final class ScatterGather {
     return Bytes.of(out.toString());
   }
 
-  private static byte[] sum(List<byte[]> replies, List<List<Integer>> keys) {
+  private static byte[] sum(List<byte[]> replies, int[] partOfKey) {
     RespWriter out = new RespWriter();
     out.integer(replies.stream().mapToLong(ScatterGather::number).sum());
     return out.toBytes();
   }
 
-  private static byte[] all(List<byte[]> replies, List<List<Integer>> keys) {
+  private static byte[] all(List<byte[]> replies, int[] partOfKey) {
     long count = replies.stream().mapToLong(ScatterGather::number).sum();
     return join(
         "*" + count,
@@ -321,31 +384,45 @@ final class ScatterGather {
   }
 
   /** Elements in the order of their keys. */
-  private static byte[] inPlace(List<byte[]> replies, List<List<Integer>> keys) {
-    Map<Integer, Range> elements = new TreeMap<>();
-    for (int part = 0; part < replies.size(); part++) {
-      byte[] reply = replies.get(part);
-      int at = afterLine(reply, 0);
-      for (int key : keys.get(part)) {
-        int end = Replies.end(reply, at, reply.length);
-        elements.put(key, new Range(reply, at, end));
-        at = end;
-      }
+  private static byte[] inPlace(List<byte[]> replies, int[] partOfKey) {
+    int[] next = replies.stream().mapToInt(reply -> afterLine(reply, 0)).toArray();
+    byte[] head = Bytes.of("*" + partOfKey.length + "\r\n");
+    byte[] all =
+        allocate(
+            head, replies.stream().mapToLong(reply -> reply.length - afterLine(reply, 0)).sum());
+    if (all == null) {
+      return NO_MEMORY;
     }
-    return join("*" + elements.size(), elements.values());
+    int at = head.length;
+    for (int part : partOfKey) {
+      byte[] reply = replies.get(part);
+      int length = Replies.end(reply, next[part], reply.length) - next[part];
+      System.arraycopy(reply, next[part], all, at, length);
+      next[part] += length;
+      at += length;
+    }
+    return all;
+  }
+
+  /** An array that begins with a head; null if there is no memory for it. */
+  private static byte @Nullable [] allocate(byte[] head, long more) {
+    long length = head.length + more;
+    byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryAllocate((int) length) : null;
+    if (all != null) {
+      System.arraycopy(head, 0, all, 0, head.length);
+    }
+    return all;
   }
 
   private record Range(byte[] reply, int from, int end) {}
 
   /** A line, followed by parts of replies; an error if there is no memory for that. */
-  private static byte[] join(String line, Collection<Range> ranges) {
+  private static byte[] join(String line, List<Range> ranges) {
     byte[] head = Bytes.of(line + "\r\n");
-    long length = head.length + ranges.stream().mapToLong(each -> each.end - each.from).sum();
-    byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryAllocate((int) length) : null;
+    byte[] all = allocate(head, ranges.stream().mapToLong(each -> each.end - each.from).sum());
     if (all == null) {
       return NO_MEMORY;
     }
-    System.arraycopy(head, 0, all, 0, head.length);
     int at = head.length;
     for (Range each : ranges) {
       System.arraycopy(each.reply, each.from, all, at, each.end - each.from);
@@ -358,18 +435,17 @@ final class ScatterGather {
   private static final class Gathering {
     private final Forwarder client;
     private final byte[][] replies;
-    private final List<List<Integer>> keys;
+    private final int[] partOfKey;
     private final Merge merge;
     private final Consumer<byte[]> then;
     private final AtomicInteger missing;
     private final AtomicLong heldBytes = new AtomicLong();
 
-    Gathering(
-        Forwarder client, int parts, List<List<Integer>> keys, Merge merge, Consumer<byte[]> then) {
+    Gathering(Forwarder client, int parts, int[] partOfKey, Merge merge, Consumer<byte[]> then) {
       this.client = client;
       replies = new byte[parts][];
       missing = new AtomicInteger(parts);
-      this.keys = keys;
+      this.partOfKey = partOfKey;
       this.merge = merge;
       this.then = then;
     }
@@ -396,7 +472,7 @@ final class ScatterGather {
           return reply;
         }
       }
-      return merge.merge(List.of(replies), keys);
+      return merge.merge(List.of(replies), partOfKey);
     }
   }
 }

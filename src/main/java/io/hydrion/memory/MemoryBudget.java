@@ -211,6 +211,11 @@ public final class MemoryBudget implements AutoCloseable {
     return Math.max(Heap.capacity() - Heap.UNACCOUNTED_USUAL - kept, transientMax());
   }
 
+  /** The most that the backlog may keep. It also grows by commands that a full server allows. */
+  public long backlogMax() {
+    return Math.max(0, capacity - read(Part.KEYS)) + capacity / 16;
+  }
+
   /** The most that maxmemory can be with this heap. */
   public long capacity() {
     return capacity;

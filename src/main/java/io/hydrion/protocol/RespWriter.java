@@ -3,7 +3,6 @@ package io.hydrion.protocol;
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
-import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -135,8 +134,18 @@ public final class RespWriter {
     length = to;
   }
 
+  /**
+   * A copy of what has been written.
+   *
+   * @throws ReplyTooLargeException when the heap has no room for it
+   */
   public byte[] toBytes() {
-    return Arrays.copyOf(buffer, length);
+    byte[] copy = length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length, true);
+    if (copy == null) {
+      throw new ReplyTooLargeException();
+    }
+    System.arraycopy(buffer, 0, copy, 0, length);
+    return copy;
   }
 
   /**

@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -114,6 +115,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   private long burst;
 
   private final Supplier<BacklogSpill> newOverflow;
+  private volatile LongSupplier wantedSize = () -> 0;
   private volatile long size;
   private volatile long limit = Long.MAX_VALUE;
   private volatile long diskLimit;
@@ -127,9 +129,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     this.newOverflow = newOverflow;
   }
 
-  /** Sets how many bytes are kept for disconnected replicas. */
-  synchronized void resize(long value) {
-    size = value;
+  /** Sets how many bytes are kept for disconnected replicas; it is asked again for each block. */
+  synchronized void resize(LongSupplier value) {
+    wantedSize = value;
+    size = value.getAsLong();
     trim();
   }
 
@@ -182,6 +185,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
   @GuardedBy("this")
   private byte[] addBlock() {
+    size = wantedSize.getAsLong();
     dropSlowReaders();
     trim();
     byte[] block = BufferPool.take(BLOCK);

@@ -115,6 +115,7 @@ public final class Replication implements AutoCloseable {
         new ReplicationHistory(
             context.journal(),
             settings,
+            context.budget()::backlogMax,
             newId,
             this::wakeReplicas,
             () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));

@@ -9,6 +9,7 @@ import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -37,6 +38,7 @@ public final class ReplicationHistory {
 
   private final Journal journal;
   private final Settings settings;
+  private final LongSupplier sizeMax;
   private final Supplier<String> newId;
   private final Runnable onBytes;
   private final Supplier<BacklogSpill> newOverflow;
@@ -55,6 +57,7 @@ public final class ReplicationHistory {
   private volatile @Nullable Backlog backlog;
 
   /**
+   * @param sizeMax the most that the heap leaves for repl-backlog-size
    * @param newId makes a random id
    * @param onBytes runs when the stream has grown; it must be quick
    * @param newOverflow see {@link Backlog}
@@ -62,12 +65,14 @@ public final class ReplicationHistory {
   ReplicationHistory(
       Journal journal,
       Settings settings,
+      LongSupplier sizeMax,
       Supplier<String> newId,
       Runnable onBytes,
       Supplier<BacklogSpill> newOverflow) {
     this.newOverflow = newOverflow;
     this.journal = journal;
     this.settings = settings;
+    this.sizeMax = sizeMax;
     this.newId = newId;
     this.onBytes = onBytes;
     ids = Ids.of(newId.get());
@@ -83,7 +88,7 @@ public final class ReplicationHistory {
   }
 
   private void resize(Backlog current) {
-    current.resize(settings.get(REPL_BACKLOG_SIZE));
+    current.resize(() -> Math.min(settings.get(REPL_BACKLOG_SIZE), sizeMax.getAsLong()));
     current.limit(settings.get(CLIENT_OUTPUT_BUFFER_LIMIT).replica().hardBytes());
     current.diskLimit(settings.get(REPL_LOG_RETENTION));
   }

@@ -107,7 +107,7 @@ public final class PendingReplies {
 
   /** Returns the replies with an error in place of each that has waited in vain. */
   public byte[] refuse(byte[] replies) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream(replies.length);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
     int at = 0;
     for (int i = 0; i < length; i += 2) {
       out.write(replies, at, ranges[i] - at);

@@ -1,7 +1,5 @@
 package io.hydrion.session;
 
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
@@ -348,9 +346,6 @@ public final class PubSub {
         }
         writer.bulk(channel);
         writer.bulk(message);
-        if (writer.length() > SlabAllocator.SMALL_MAX && !Heap.hasReserveFor(writer.length())) {
-          throw new ReplyTooLargeException();
-        }
         bytes = writer.toBytes();
         forms[form] = bytes;
       }

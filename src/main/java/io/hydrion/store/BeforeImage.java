@@ -16,7 +16,7 @@ public final class BeforeImage {
   private final int database;
   private final Partition partition;
   private final Entry imageEntry = new Entry();
-  private final byte[] key;
+  private byte[] key = Bytes.EMPTY;
   private byte[] record;
   private final long bytes;
   private @Nullable ArenaImage blocks;
@@ -27,7 +27,7 @@ public final class BeforeImage {
     this.database = database;
     this.partition = partition;
     this.record = record;
-    key = of.copyKey();
+
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     imageEntry.load(record, 0, of.element());
     value = of.isObject() ? partition.object(of).capture() : null;
@@ -43,9 +43,15 @@ public final class BeforeImage {
   /**
    * An image that can be read at once, of a {@linkplain Partition#isLarge large} record, which must
    * not change before {@link #release}. Null when there is no memory for it.
+   *
+   * @param key a copy of its name, for {@link #isOf}
    */
-  public static @Nullable BeforeImage ofUnchanged(int database, Partition partition, Entry entry) {
+  public static @Nullable BeforeImage ofUnchanged(
+      int database, Partition partition, Entry entry, byte[] key) {
     BeforeImage image = ofRecord(database, partition, entry);
+    if (image != null) {
+      image.key = key;
+    }
     if (image != null && entry.isLinked()) {
       image.blocks = partition.arenaOf(entry).newImage(true);
       image.value = AggregateValue.of(partition, image.imageEntry, image.blocks.blocks());
@@ -107,7 +113,7 @@ public final class BeforeImage {
     return value;
   }
 
-  /** Whether this is the image of a key's record. */
+  /** Whether this is the {@linkplain #ofUnchanged unchanged} image of a key's record. */
   public boolean isOf(Partition ofPartition, Entry of) {
     return partition == ofPartition
         && key.length == of.keyLength

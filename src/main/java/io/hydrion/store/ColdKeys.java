@@ -61,6 +61,7 @@ public final class ColdKeys {
   private static final int SAMPLES = 16;
   private static final int DEMOTED_PER_SAMPLE = 2;
   private static final int COPIES_PER_STEP = 64;
+  private static final int DUE_BYTES_MAX = 1 << 20;
 
   /** A large collection stays this long after its use: it may be changed step by step. */
   private static final long LARGE_STAYS_MILLIS = 1000;
@@ -822,6 +823,7 @@ public final class ColdKeys {
     }
     long next = from; // any other failure is tried again
     long[] reached = {from};
+    long[] bytes = {0};
     long[] stoppedAt = {Partition.NEVER};
     try {
       disk.current()
@@ -830,11 +832,11 @@ public final class ColdKeys {
               TierKey.deadlines(id, Partition.NEVER),
               (deadline, nothing) -> {
                 reached[0] = TierKey.timeOf(deadline);
-                if (reached[0] > nowMillis || names.size() == most) {
+                if (reached[0] > nowMillis || names.size() == most || bytes[0] >= DUE_BYTES_MAX) {
                   stoppedAt[0] = reached[0];
                   return false;
                 }
-                addName(TierKey.ofDeadline(deadline), names);
+                bytes[0] += addName(TierKey.ofDeadline(deadline), names);
                 return true;
               });
       next = stoppedAt[0];
@@ -846,15 +848,18 @@ public final class ColdKeys {
     return names;
   }
 
-  private void addName(TierKey key, List<byte[]> names) {
+  /** Returns the length of the name. */
+  private int addName(TierKey key, List<byte[]> names) {
     try {
       byte[] stored = disk.current().get(key.bytes());
       if (stored != null) {
         names.add(parse(key, stored).copyKey());
+        return names.getLast().length;
       }
     } catch (TierException e) {
       // The tier reports it. One damaged key must not keep the others from expiring.
     }
+    return 0;
   }
 
   private long takeSoonest(long nowMillis) {

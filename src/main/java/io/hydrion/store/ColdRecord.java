@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.tier.Compressor;
 import io.hydrion.util.Bytes;
@@ -32,6 +33,9 @@ public final class ColdRecord {
   private static final int COMPRESSED_MIN = 128;
 
   private static final int COMPRESSED_MAX = 4 << 20;
+
+  /** A codec may copy its input, and then its output to an array of the right length. */
+  private static final int COMPRESSOR_COPIES = 3;
 
   private static final Compression[] CODECS = Compression.values();
 
@@ -69,7 +73,11 @@ public final class ColdRecord {
 
   private static byte[] body(Entry entry, Compression codec, byte[] a, int off, int len) {
     boolean tries = codec != Compression.NONE && len >= COMPRESSED_MIN && len <= COMPRESSED_MAX;
-    byte[] compressed = tries ? Compressor.compress(codec, a, off, len) : a;
+    byte[] compressed =
+        tries
+            ? Copies.make(
+                (long) COMPRESSOR_COPIES * len, () -> Compressor.compress(codec, a, off, len))
+            : a;
     boolean pays = tries && HEAD + compressed.length <= len - len / 8;
     int length = HEAD + (pays ? compressed.length : len);
     // It may use the heap's reserve, or a full heap could not be relieved.

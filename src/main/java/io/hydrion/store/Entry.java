@@ -1,9 +1,12 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A key, and where its record is: a flyweight that is pointed at a key with {@link #key} and at its
@@ -95,6 +98,15 @@ public final class Entry {
 
   public byte[] copyKey() {
     return Bytes.copy(keyBytes, keyOffset, keyLength);
+  }
+
+  /** As above, for callers that keep many names; null when the heap has no room. */
+  public byte @Nullable [] tryCopyKey() {
+    byte[] copy = BufferPool.tryAllocate(keyLength);
+    if (copy != null) {
+      System.arraycopy(keyBytes, keyOffset, copy, 0, keyLength);
+    }
+    return copy;
   }
 
   public int slot() {
@@ -194,7 +206,7 @@ public final class Entry {
   }
 
   public byte[] copyValue() {
-    return Bytes.copy(chunk, valueOffset, valueLength);
+    return Copies.of(chunk, valueOffset, valueLength);
   }
 
   public boolean hasExpiry() {

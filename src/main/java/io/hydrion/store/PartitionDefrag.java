@@ -1,7 +1,6 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.Fragmentation.Effort;
-import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.DefragStep;
@@ -109,8 +108,8 @@ final class PartitionDefrag {
     }
     Arena blocks = partition.arenaOf(entry);
     if (blocks != partition.arena()) {
-      if (blocks.isFragmented(effort) && Heap.hasRoomFor(entry.keyLength())) {
-        largeKeys.add(entry.copyKey());
+      if (blocks.isFragmented(effort) && entry.tryCopyKey() instanceof byte[] key) {
+        largeKeys.add(key);
       }
     } else if (evacuatesShared) {
       AggregateValue.of(partition, entry).relocateParts(new DefragCursor(step, false));

@@ -1,37 +1,27 @@
 package io.hydrion.memory;
 
+import static io.hydrion.testing.LargeAllocations.LARGE;
+import static io.hydrion.testing.LargeAllocations.assertThatAllAsk;
+import static io.hydrion.testing.LargeAllocations.commands;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.LargeAllocations;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import jdk.jfr.Recording;
-import jdk.jfr.consumer.RecordedEvent;
-import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * A large allocation that does not ask the heap ends a full server only now and then, so the flight
- * recorder looks for such allocations instead.
- */
+/** Commands on one server; see {@link LargeAllocations}. */
 class LargeAllocationsTest extends CommandTest {
-  private static final int LARGE = 3 << 20;
-
-  /** Classes and methods that ask for room before, for all of the copies that they make. */
-  private static final Pattern ASKED_BEFORE =
-      Pattern.compile(
-          "\\.(Request\\.utf8|Expressions\\.literal|Entry\\.copyKey|KeyspaceNotifier\\.join)$"
-              + "|^io\\.hydrion\\.(lua|event)\\.|\\.CommandCaller\\.reserve$");
-
-  /** An {@code @} stands for a large string. */
-  private static final String COMMANDS =
+  static final String COMMANDS =
       """
+      SET @ @; RANDOMKEY; SAVE; DEL @
       SET s @; APPEND s @; GETRANGE s 0 -1; SETRANGE s 1 @; GETEX s EX 999; SET s @ GET; MSET t @ u @
       COPY s v; RENAME v w; MOVE w 1; BITOP XOR d s t; DUMP s; GETDEL s; PFADD p @; SET @ 1; KEYS *; DEL @
       HSET h @ @; HGETALL h; HRANDFIELD h -2 WITHVALUES; HSCAN h 0; HEXPIRE h 999 FIELDS 1 @
@@ -67,65 +57,44 @@ class LargeAllocationsTest extends CommandTest {
 
   @Test
   void commands_askTheHeap() throws IOException {
-    assertThatAllAsk(
+    assertThatAllAsk(directory, () -> commands(COMMANDS).forEach(this::succeed));
+  }
+
+  @Test
+  void defragmentationOfAValueWithALongName_asksTheHeap() throws IOException {
+    List<String> fields = IntStream.range(0, 40_000).mapToObj("%060d"::formatted).toList();
+    succeed(Stream.concat(Stream.of("SADD", LARGE), fields.stream()).toArray(String[]::new));
+    String[] removal =
+        Stream.concat(
+                Stream.of("SREM", LARGE), fields.stream().filter(field -> !field.endsWith("0")))
+            .toArray(String[]::new);
+    Runnable use =
         () -> {
-          String large = "a".repeat(LARGE);
-          for (String command : COMMANDS.split("; |\n", 0)) {
-            Stream<String> words = Stream.of(command.split(" ", 0));
-            succeed(words.map(word -> word.equals("@") ? large : word).toArray(String[]::new));
-          }
-        });
+          succeed(removal);
+          succeed("MEMORY", "PURGE");
+          await()
+              .atMost(Duration.ofSeconds(60))
+              .until(() -> !succeed("INFO", "stats").contains("active_defrag_hits:0"));
+        };
+    assertThat(assertThatAllAsk(directory, use))
+        .anyMatch(frame -> frame.contains("PartitionDefrag"));
   }
 
   @Test
   void tables_askTheHeap() throws IOException {
-    assertThatAllAsk(this::useTables);
-  }
-
-  private void assertThatAllAsk(Runnable use) throws IOException {
-    Path file = directory.resolve("allocations.jfr");
-    try (Recording recording = new Recording()) {
-      recording.enable("jdk.ObjectAllocationOutsideTLAB").withStackTrace();
-      recording.enable("jdk.ObjectAllocationInNewTLAB").withStackTrace();
-      recording.start();
-      use.run();
-      recording.dump(file);
-    }
-
-    Set<String> checked = new TreeSet<>();
-    Set<String> unchecked = new TreeSet<>();
-    for (RecordedEvent event : RecordingFile.readAllEvents(file)) {
-      List<String> stack = event.getLong("allocationSize") < LARGE ? List.of() : stack(event);
-      if (!stack.isEmpty()
-          && stack.stream().noneMatch(frame -> frame.startsWith(getClass().getName()))
-          && !ASKED_BEFORE.matcher(stack.getFirst()).find()) {
-        boolean asks =
-            stack.stream().anyMatch(frame -> frame.startsWith(Heap.class.getName() + "."));
-        (asks ? checked : unchecked).add(String.join(" < ", stack.stream().limit(2).toList()));
-      }
-    }
-    assertThat(unchecked).isEmpty();
-    assertThat(checked).isNotEmpty();
-  }
-
-  /** The project's own methods, from the innermost one. */
-  private static List<String> stack(RecordedEvent event) {
-    return event.getStackTrace().getFrames().stream()
-        .map(frame -> frame.getMethod().getType().getName() + "." + frame.getMethod().getName())
-        .filter(name -> name.startsWith("io.hydrion.") && !name.contains(".Bytes."))
-        .toList();
+    assertThatAllAsk(directory, this::useTables);
   }
 
   private void useTables() {
-    String large = "a".repeat(LARGE);
+
     succeed("TABLE.CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
-    succeed("TABLE.LOAD", "t", "FORMAT", "CSV", "id,s\n1,\"\"\"" + large + "\"\n2,b" + large);
-    succeed("TABLE.INSERT", "t", "ROWS", "1", "3", large);
-    succeed("TABLE.ALTER", "t", "ADD", "d", "TEXT", "DEFAULT", large);
+    succeed("TABLE.LOAD", "t", "FORMAT", "CSV", "id,s\n1,\"\"\"" + LARGE + "\"\n2,b" + LARGE);
+    succeed("TABLE.INSERT", "t", "ROWS", "1", "3", LARGE);
+    succeed("TABLE.ALTER", "t", "ADD", "d", "TEXT", "DEFAULT", LARGE);
     succeed("TABLE.ALTER", "t", "DROP", "d");
     succeed("TABLE.INDEX", "t", "s");
     QUERIES.forEach(query -> succeed("TABLE.SQL", "1", "t", query));
-    succeed("TABLE.SQL", "1", "t", "SELECT id FROM t WHERE s = ?", "PARAMS", "1", large);
+    succeed("TABLE.SQL", "1", "t", "SELECT id FROM t WHERE s = ?", "PARAMS", "1", LARGE);
     for (String type : List.of("BIGINT", "DOUBLE", "DECIMAL(9, 2)", "DATE", "TIMESTAMP")) {
       assertThat(run("TABLE.SQL", "1", "t", "SELECT CAST(s AS " + type + ") FROM t"))
           .asString()

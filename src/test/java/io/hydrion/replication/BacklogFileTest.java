@@ -37,7 +37,7 @@ class BacklogFileTest {
   private static Backlog empty() {
     Backlog made =
         new Backlog(() -> {}, () -> new BacklogSpill(new FileDisk(), () -> Path.of("none")));
-    made.resize(10 * LENGTH);
+    made.resize(() -> 10 * LENGTH);
     return made;
   }
 

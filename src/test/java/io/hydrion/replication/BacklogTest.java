@@ -103,7 +103,7 @@ class BacklogTest {
   @Test
   void purge_closesTheFiles_andKeepsOnlyLaterBytes() throws Exception {
     backlog.diskLimit(LENGTH);
-    backlog.resize(Backlog.BLOCK);
+    backlog.resize(() -> Backlog.BLOCK);
     Backlog.Position behind = backlog.open(0);
     write(1);
     Backlog.Position current = backlog.open(LENGTH - 10);
@@ -162,7 +162,7 @@ class BacklogTest {
             () -> {
               throw new AssertionError("nobody is behind");
             })) {
-      steady.resize(4L * block.length);
+      steady.resize(() -> 4L * block.length);
       long before = threads.getCurrentThreadAllocatedBytes();
       for (long i = 1; i <= 1000; i++) {
         steady.take(block, 0, block.length, i * block.length);

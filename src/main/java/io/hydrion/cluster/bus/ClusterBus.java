@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Addresses;
@@ -12,6 +14,7 @@ import io.hydrion.util.text.Printable;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
@@ -392,10 +395,14 @@ public final class ClusterBus implements AutoCloseable {
         .writeBytes(body);
   }
 
-  private static byte[] body(ByteBuf frame) {
-    byte[] body = new byte[frame.readableBytes()]; // already received
-    frame.readBytes(body);
-    return body;
+  /** The rest of a frame; it has failed if the heap has no room for that. */
+  private static CompletableFuture<byte[]> body(ByteBuf frame) {
+    try {
+      return CompletableFuture.completedFuture(
+          Copies.make(frame.readableBytes(), () -> ByteBufUtil.getBytes(frame)));
+    } catch (StoreFullException e) {
+      return CompletableFuture.failedFuture(new IOException(e.getMessage(), e));
+    }
   }
 
   // ---- incoming requests
@@ -416,12 +423,14 @@ public final class ClusterBus implements AutoCloseable {
           return; // the other end closes, once it has read why
         }
         Service service = kind == null ? null : services.get(kind);
+        CompletableFuture<byte[]> body = body(frame);
         CompletableFuture<byte[]> answer =
             service == null
                 ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
-                : service.answer(body(frame));
+                : body.isCompletedExceptionally() ? body : service.answer(body.resultNow());
         if (number != 0) {
-          answer.whenComplete((body, failure) -> answer(context.channel(), number, body, failure));
+          answer.whenComplete(
+              (reply, failure) -> answer(context.channel(), number, reply, failure));
         }
       }
 
@@ -573,11 +582,13 @@ public final class ClusterBus implements AutoCloseable {
       if (answer == null || !reachable.test(address)) {
         return; // too late
       }
-      byte[] body = body(frame);
-      if (kind == Kind.ANSWER) {
-        answer.complete(body);
+      CompletableFuture<byte[]> body = body(frame);
+      if (body.isCompletedExceptionally()) {
+        answer.completeExceptionally(body.exceptionNow());
+      } else if (kind == Kind.ANSWER) {
+        answer.complete(body.resultNow());
       } else {
-        answer.completeExceptionally(new IOException(new String(body, UTF_8)));
+        answer.completeExceptionally(new IOException(new String(body.resultNow(), UTF_8)));
       }
     }
 

@@ -2,6 +2,8 @@ package io.hydrion.cluster.migration;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -104,8 +106,13 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     return slots;
   }
 
+  /**
+   * The message as it is sent.
+   *
+   * @throws StoreFullException when the heap has no room for a long one
+   */
   byte[] toBytes() {
-    return ByteBuffer.allocate(HEADER + body.length)
+    return Copies.make(body.length, () -> ByteBuffer.allocate(HEADER + body.length))
         .put((byte) kind.id)
         .putLong(move)
         .put(body)
@@ -119,8 +126,10 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     Kind kind = Kind.of(in.get());
     long move = in.getLong();
-    byte[] body = new byte[in.remaining()]; // already received
-    in.get(body);
-    return new MigrationMessage(kind, move, body);
+    try {
+      return new MigrationMessage(kind, move, Copies.of(bytes, HEADER, in.remaining()));
+    } catch (StoreFullException e) {
+      throw new IOException(e.getMessage(), e);
+    }
   }
 }

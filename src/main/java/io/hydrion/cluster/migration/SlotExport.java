@@ -4,6 +4,7 @@ import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.replication.BacklogReader;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -322,6 +323,8 @@ public final class SlotExport {
           .get(timeoutMillis, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw new IOException("node " + to + " does not take the slots: " + e.getCause(), e);
+    } catch (StoreFullException e) {
+      throw new IOException(e.getMessage(), e);
     } catch (TimeoutException e) {
       throw new IOException("node " + to + " does not answer", e);
     } catch (InterruptedException e) {

@@ -5,13 +5,13 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Set;
 
@@ -59,8 +59,7 @@ final class SlotFilter implements RecordedCommands.Target {
    */
   void take(byte[] bytes) throws IOException {
     if (buffer.length - end < bytes.length) {
-      long wanted = Math.max((long) end + bytes.length, 2L * end);
-      buffer = Arrays.copyOf(buffer, (int) Math.min(wanted, Integer.MAX_VALUE - 64));
+      grow((long) end + bytes.length);
     }
     System.arraycopy(bytes, 0, buffer, end, bytes.length);
     end += bytes.length;
@@ -75,6 +74,16 @@ final class SlotFilter implements RecordedCommands.Target {
     if (end == 0 && buffer.length > KEPT_MAX) {
       buffer = Bytes.EMPTY;
     }
+  }
+
+  private void grow(long needed) throws IOException {
+    long wanted = session.decoder().bufferLength(0, needed);
+    byte[] larger = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryAllocate((int) wanted);
+    if (larger == null) {
+      throw new IOException("no room on the heap for a change of " + needed + " bytes or more");
+    }
+    System.arraycopy(buffer, 0, larger, 0, end);
+    buffer = larger;
   }
 
   @Override

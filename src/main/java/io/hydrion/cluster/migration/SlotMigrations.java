@@ -16,6 +16,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
@@ -280,9 +281,13 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Asks the event store of a node. */
   public CompletableFuture<byte[]> askStreams(String node, byte[] question, long timeoutMillis) {
-    return server
-        .quorum()
-        .ask(node, new MigrationMessage(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
+    try {
+      return server
+          .quorum()
+          .ask(node, new MigrationMessage(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
+    } catch (StoreFullException e) {
+      return CompletableFuture.failedFuture(new IOException(e.getMessage(), e));
+    }
   }
 
   @Override

@@ -4,11 +4,13 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.NameBatch;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.BitSet;
 import java.util.function.IntPredicate;
 
@@ -18,6 +20,11 @@ import java.util.function.IntPredicate;
  */
 public final class SlotRemoval {
   private static final int KEYS_PER_STEP = 64;
+
+  /**
+   * A longer name may not fit a second time. Its key is in memory, where it is found by its place.
+   */
+  private static final int COPIED_MAX = SlabAllocator.SMALL_MAX;
 
   private final CommandExecutor executor;
   private final Keyspace keyspace;
@@ -47,6 +54,7 @@ public final class SlotRemoval {
   private long removeSome(int database, int slot, long cursor) {
     Shard shard = keyspace.shardOfSlot(slot);
     NameBatch keys = new NameBatch();
+    LongArrayList uncopied = new LongArrayList();
     worker.readClock();
     executor.begin(worker, shard.index());
     try {
@@ -61,11 +69,26 @@ public final class SlotRemoval {
                 slot,
                 cursor,
                 entry,
-                key -> keys.add(key.keyBytes(), key.keyOffset(), key.keyLength()));
+                key -> {
+                  if (key.keyLength() > COPIED_MAX) {
+                    uncopied.add(key.element());
+                  } else {
+                    keys.add(key.keyBytes(), key.keyOffset(), key.keyLength());
+                  }
+                });
         cursor = keys.hasOverflowed() ? cursor : next;
-      } while (cursor != 0 && keys.size() < KEYS_PER_STEP && !keys.hasOverflowed());
+      } while (cursor != 0
+          && keys.size() < KEYS_PER_STEP
+          && uncopied.isEmpty()
+          && !keys.hasOverflowed());
       Database db = worker.request().db();
       db.select(database);
+      for (int i = 0; i < uncopied.size(); i++) {
+        if (partition.findAgain(entry, slot, uncopied.getLong(i))) {
+          db.signalMoved(entry);
+          partition.delete(entry);
+        }
+      }
       for (byte[] key : keys) {
         if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
           db.signalMoved(entry);

@@ -14,6 +14,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Slots;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -143,7 +144,7 @@ public final class ScanCommands {
       try {
         Partition partition = shard.partition(request.db().index());
         if (partition != null && partition.random(entry, request.random())) {
-          byte[] key = entry.copyKey();
+          byte[] key = Copies.of(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
           entry.key(key, 0, key.length, keyspace.seed());
           if (!keyspace.isHidden(entry.slot()) && request.db().peek(entry)) {
             out.bulk(key);

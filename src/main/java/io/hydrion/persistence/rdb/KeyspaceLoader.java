@@ -19,6 +19,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteRanges;
@@ -48,6 +49,7 @@ public final class KeyspaceLoader
   private static final int SKIPPED_LOGGED_MAX = 10;
 
   private static final int ID_LENGTH = 40;
+  private static final int QUOTED_MAX = 128;
   private static final int KEY_KEPT_MAX = 64 * 1024;
 
   private final Keyspace keyspace;
@@ -200,7 +202,7 @@ public final class KeyspaceLoader
     database = firstDatabase + inDatabase;
     keyLength = key.length();
     if (keyBytes.length < keyLength || keyBytes.length > KEY_KEPT_MAX) {
-      keyBytes = new byte[Math.max(keyLength, 256)];
+      keyBytes = Copies.make(keyLength, () -> new byte[Math.max(keyLength, 256)]);
     }
     System.arraycopy(key.bytes(), key.offset(), keyBytes, 0, keyLength);
     expireAt = expiry;
@@ -265,7 +267,7 @@ public final class KeyspaceLoader
       return;
     }
     if (!replaces) {
-      String key = Bytes.string(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+      String key = quoted(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
       throw new RdbFormatException("the key '" + key + "' occurs twice");
     }
     in.delete(entry);
@@ -415,8 +417,12 @@ public final class KeyspaceLoader
   public void dropKey() {
     unlock();
     if (isWanted && ++skipped <= SKIPPED_LOGGED_MAX) {
-      LOG.info("skipping empty key: {}", Bytes.string(keyBytes, 0, keyLength));
+      LOG.info("skipping empty key: {}", quoted(keyBytes, 0, keyLength));
     }
+  }
+
+  private static String quoted(byte[] name, int off, int len) {
+    return Bytes.string(name, off, Math.min(len, QUOTED_MAX));
   }
 
   /**
@@ -430,7 +436,7 @@ public final class KeyspaceLoader
 
   @Override
   public void function(RdbString code) {
-    functions.add(Bytes.copy(code.bytes(), code.offset(), code.length()));
+    functions.add(code.copy());
   }
 
   /** The code of all function libraries, which the caller has to store. */

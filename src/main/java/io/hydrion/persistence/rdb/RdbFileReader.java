@@ -286,6 +286,7 @@ public final class RdbFileReader {
         isWanted
             ? sink.beginKey(database, name, expireAt, idleSeconds, frequency)
             : IgnoredValue.INSTANCE;
+    name.set(Bytes.EMPTY, 0, 0); // the window of a long name is not needed beside the value
     if (contentType.length > 0 && kind == RdbType.STRING) {
       value.contentType(contentType);
     }

@@ -7,10 +7,10 @@ import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
-import java.util.Arrays;
 import java.util.function.BiConsumer;
 
 /**
@@ -49,7 +49,7 @@ public final class RdbSerializer implements ColdRecord.Serializer {
       end = out.size();
     }
     Bytes.putInt(out.array(), 0, end - Integer.BYTES);
-    return Arrays.copyOf(out.array(), out.size());
+    return Copies.of(out.array(), 0, out.size());
   }
 
   @Override

@@ -192,7 +192,7 @@ final class RdbStreamWriter {
   private void endNode(RdbOutput nodes) {
     int entries = nodeEntries;
     nodeEntries = 0;
-    if (nodes.size() > keptMax) {
+    if ((long) nodes.size() + pack.size() > keptMax) {
       isWhole = false;
       return;
     }

@@ -66,7 +66,7 @@ public final class RdbToCommands {
       throw new IOException("the snapshot cannot be read: " + e.getMessage(), e);
     } catch (StoreFullException e) {
       throw new IOException(
-          "no memory for a copy of a large value; aof-use-rdb-preamble needs none", e);
+          "no memory for a copy of a large value; a log with aof-use-rdb-preamble needs none", e);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
@@ -151,7 +151,8 @@ public final class RdbToCommands {
   /** The value of the current key. */
   private final class Value implements ValueSink {
     private String command = "";
-    private final byte[] number = new byte[32];
+    private final byte[] digits = new byte[32];
+    private final RdbString number = new RdbString();
 
     /** The elements of the next command: their strings, concatenated, and where they end. */
     private byte[] gathered = new byte[1024];
@@ -199,21 +200,18 @@ public final class RdbToCommands {
 
     @Override
     public void listElement(RdbString element) {
-      room("RPUSH", 1, element.length());
-      add(element);
+      add("RPUSH", element);
     }
 
     @Override
     public void setMember(RdbString member) {
-      room("SADD", 1, member.length());
-      add(member);
+      add("SADD", member);
     }
 
     @Override
     public void sortedSetMember(RdbString member, double score) {
-      room("ZADD", 2, number.length + member.length());
-      add(number, 0, DoubleText.putWithExponent(number, 0, score));
-      add(member);
+      number.set(digits, 0, DoubleText.putWithExponent(digits, 0, score));
+      add("ZADD", number, member);
     }
 
     @Override
@@ -222,9 +220,7 @@ public final class RdbToCommands {
       if (expires) {
         write();
       }
-      room("HMSET", 2, field.length() + of.length());
-      add(field);
-      add(of);
+      add("HMSET", field, of);
       if (expires) {
         write();
         begin("HPEXPIREAT", 6);
@@ -234,9 +230,8 @@ public final class RdbToCommands {
 
     @Override
     public void arrayElement(long index, RdbString element) {
-      room("ARMSET", 2, number.length + element.length());
-      add(number, 0, Bytes.putUnsigned(number, 0, index));
-      add(element);
+      number.set(digits, 0, Bytes.putUnsigned(digits, 0, index));
+      add("ARMSET", number, element);
     }
 
     @Override
@@ -248,27 +243,30 @@ public final class RdbToCommands {
       }
     }
 
-    /** Makes room for an element of this many strings. */
-    private void room(String name, int count, long bytes) {
-      if (strings + count > count * ITEMS_MAX || (strings > 0 && used + bytes > GATHERED_MAX)) {
+    /** Buffers the strings of an element. A large one is a command of its own, without a copy. */
+    private void add(String name, RdbString... element) {
+      long bytes = 0;
+      for (RdbString s : element) {
+        bytes += s.length();
+      }
+      if (strings == element.length * ITEMS_MAX || used + bytes > GATHERED_MAX) {
         write();
       }
-      command = name;
-      long needed = used + bytes;
-      if (needed > gathered.length) {
-        long wanted = Math.min(Math.max(needed, 2L * gathered.length), Integer.MAX_VALUE - 64);
-        gathered = Arrays.copyOf(gathered, (int) wanted);
+      if (bytes > GATHERED_MAX) {
+        begin(name, 2 + element.length);
+        out.bytes(key);
+        Arrays.stream(element).forEach(out::bytes);
+        return;
       }
-    }
-
-    private void add(RdbString s) {
-      add(s.bytes(), s.offset(), s.length());
-    }
-
-    private void add(byte[] a, int off, int len) {
-      System.arraycopy(a, off, gathered, used, len);
-      used += len;
-      ends[strings++] = used;
+      command = name;
+      if (used + bytes > gathered.length) {
+        gathered = Arrays.copyOf(gathered, (int) Math.min(2 * (used + bytes), GATHERED_MAX));
+      }
+      for (RdbString s : element) {
+        System.arraycopy(s.bytes(), s.offset(), gathered, used, s.length());
+        used += s.length();
+        ends[strings++] = used;
+      }
     }
 
     /** Writes the command for the buffered elements. */
@@ -285,9 +283,6 @@ public final class RdbToCommands {
       }
       strings = 0;
       used = 0;
-      if (gathered.length > GATHERED_MAX) {
-        gathered = new byte[1024];
-      }
     }
 
     // ---- streams

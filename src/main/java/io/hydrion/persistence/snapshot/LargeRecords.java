@@ -1,6 +1,5 @@
 package io.hydrion.persistence.snapshot;
 
-import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.BeforeImage;
@@ -10,6 +9,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
+import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,9 +42,6 @@ final class LargeRecords {
   /** Strings are encoded when they change once this much, or a sixteenth of the data, is copied. */
   private static final int STRING_COPIES_MAX = 16 << 20;
 
-  /** Copies of such names take little beside their values. */
-  private static final int SHORT_NAME_MAX = 16 << 10;
-
   /** A record that has been skipped. */
   private record DeferredKey(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
 
@@ -58,6 +55,9 @@ final class LargeRecords {
   private final List<DeferredKey> left = new ArrayList<>();
   private final AtomicLong stringCopiesLeft;
   private boolean isLast;
+
+  /** The name of the skipped record that the walker has returned to. */
+  private byte[] wantedKey = Bytes.EMPTY;
 
   /** Whether this snapshot may take images. */
   private volatile boolean mayImage;
@@ -89,11 +89,12 @@ final class LargeRecords {
    */
   boolean take(int database, Shard shard, Partition partition, Entry of) {
     if (snapshot.isWalker() && !isLast) {
-      if (of.keyLength() > SHORT_NAME_MAX && !Heap.hasReserveFor(of.keyLength())) {
-        snapshot.fail(new StoreFullException("no room on the heap for the names of large values"));
+      byte[] key = of.tryCopyKey();
+      if (key == null) {
+        encode(database, of, partition.valueOf(of)); // it could not be found again
         return true;
       }
-      left.add(new DeferredKey(shard, partition, of.copyKey(), of.slot(), of.hash()));
+      left.add(new DeferredKey(shard, partition, key, of.slot(), of.hash()));
       return false;
     }
     BeforeImage now = current;
@@ -120,7 +121,7 @@ final class LargeRecords {
       return null;
     }
     return snapshot.isWalker()
-        ? BeforeImage.ofUnchanged(database, partition, of)
+        ? BeforeImage.ofUnchanged(database, partition, of, wantedKey)
         : BeforeImage.of(database, partition, of);
   }
 
@@ -148,6 +149,7 @@ final class LargeRecords {
     isLast = true;
     writeTaken();
     for (DeferredKey record : left) {
+      wantedKey = record.key;
       capture(record);
       BeforeImage image = current;
       if (image != null) {

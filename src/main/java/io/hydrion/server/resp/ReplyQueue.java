@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.session.PendingReplies;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -17,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 final class ReplyQueue {
   /** A client has to wait when so many of its replies, or groups of them, do. */
   private static final int PLACES_MAX = 1024;
+
+  /** Refused replies are copied, and those among them that stay go through an array that grows. */
+  private static final int REFUSAL_COPIES = 4;
 
   /** A reply, or its place while it is still to come. */
   static final class Item {
@@ -107,7 +111,8 @@ final class ReplyQueue {
    * that wait for nothing any more.
    *
    * @param isConfirmed otherwise errors take their place
-   * @return false when one of them has been sent in part, and cannot become an error
+   * @return false when one of them cannot become an error: it has been sent in part, or the heap
+   *     has no room
    */
   boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
     boolean worked = true;
@@ -115,15 +120,22 @@ final class ReplyQueue {
       PendingReplies why = item.pendingReplies;
       ByteBuf replies = item.reply;
       if (why != null && replies != null && why.offset() <= offset) {
-        item.pendingReplies = null;
-        held--;
         if (!isConfirmed) {
+          byte[] errors =
+              Heap.tryAllocate(
+                  (long) REFUSAL_COPIES * replies.readableBytes(),
+                  true,
+                  () -> why.refuse(ByteBufUtil.getBytes(replies)));
+          if (errors == null) {
+            return false;
+          }
           worked &= !why.isTorn();
-          count(-replies.readableBytes());
-          item.reply = Unpooled.wrappedBuffer(why.refuse(ByteBufUtil.getBytes(replies)));
-          count(item.reply.readableBytes());
+          count(errors.length - replies.readableBytes());
+          item.reply = Unpooled.wrappedBuffer(errors);
           replies.release();
         }
+        item.pendingReplies = null;
+        held--;
       }
     }
     if (held == 0) {

@@ -3,6 +3,7 @@ package io.hydrion.store.arena;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import java.util.Arrays;
+import java.util.function.Supplier;
 
 /** Copies of arguments and values, which may be too large for what is left of the heap. */
 public final class Copies {
@@ -14,13 +15,24 @@ public final class Copies {
    * @throws StoreFullException when the heap has no room for it
    */
   public static byte[] of(byte[] a, int off, int len) {
-    byte[] copy =
-        len <= SlabAllocator.SMALL_MAX
-            ? Arrays.copyOfRange(a, off, off + len)
-            : Heap.tryAllocate(len, true, () -> Arrays.copyOfRange(a, off, off + len));
-    if (copy == null) {
-      throw StoreFullException.beforeChanges(len);
+    return len <= SlabAllocator.SMALL_MAX
+        ? Arrays.copyOfRange(a, off, off + len)
+        : make(len, () -> Arrays.copyOfRange(a, off, off + len));
+  }
+
+  /**
+   * As {@link #of}, for anything; see {@link Heap#tryAllocate}.
+   *
+   * @param bytes the most that it needs at a time
+   */
+  public static <T> T make(long bytes, Supplier<T> allocation) {
+    T made =
+        bytes <= SlabAllocator.SMALL_MAX
+            ? allocation.get()
+            : Heap.tryAllocate(bytes, true, allocation);
+    if (made == null) {
+      throw StoreFullException.beforeChanges(bytes);
     }
-    return copy;
+    return made;
   }
 }

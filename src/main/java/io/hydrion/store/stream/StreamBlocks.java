@@ -7,6 +7,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
@@ -476,7 +477,7 @@ public final class StreamBlocks {
     for (boolean more = tree.first(); more; more = tree.next()) {
       byte[] a = overflow.chunk(address(tree));
       int at = overflow.offset(address(tree));
-      byte[] block = Bytes.copy(a, at, Bytes.getInt(a, at + StreamBlock.USED));
+      byte[] block = Copies.of(a, at, Bytes.getInt(a, at + StreamBlock.USED));
       for (int i = Bytes.getInt(block, StreamBlock.START);
           i < block.length;
           i = StreamBlock.behind(block, i)) {

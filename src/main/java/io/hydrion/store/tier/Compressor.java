@@ -5,11 +5,11 @@ import com.aayushatharva.brotli4j.decoder.Decoder;
 import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.Zstd;
 import io.hydrion.config.value.StoreOptions.Compression;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Arrays;
 import net.jpountz.lz4.LZ4Factory;
 
 /** Compresses single values, without frames. Each library is loaded at its first use. */
@@ -51,7 +51,8 @@ public final class Compressor {
           case LZ4 -> Lz4.FACTORY.safeDecompressor().decompress(a, off, len, into, at, n);
           case ZSTD -> Zstd.decompressByteArray(into, at, n, a, off, len);
           case BROTLI -> {
-            byte[] plain = Brotli.decompress(Arrays.copyOfRange(a, off, off + len));
+            byte[] plain =
+                Copies.make((long) len + n, () -> Brotli.decompress(Bytes.copy(a, off, len)));
             yield copy(plain, 0, plain.length, into, at);
           }
         };

@@ -145,7 +145,7 @@ public final class DiskTier {
             }
             next = key;
           }
-          if (batch.size() < limit) {
+          if (!StorageEngine.Reader.isFull(batch, limit)) {
             return;
           }
           next = Arrays.copyOf(next, next.length + 1);

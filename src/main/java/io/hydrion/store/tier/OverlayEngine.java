@@ -38,13 +38,14 @@ final class OverlayEngine implements StorageEngine {
     public List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] end, int limit)
         throws IOException {
       List<Map.Entry<byte[], byte[]>> found = new ArrayList<>();
-      for (byte[] next = from; found.size() < limit && Arrays.compareUnsigned(next, end) < 0; ) {
+      for (byte[] next = from;
+          !Reader.isFull(found, limit) && Arrays.compareUnsigned(next, end) < 0; ) {
         NavigableMap<byte[], byte[]> merged = new TreeMap<>(Arrays::compareUnsigned);
         byte[] until = end; // both layers have been read up to here
         for (Reader layer : List.of(below, above)) {
           List<Map.Entry<byte[], byte[]>> batch = layer.scan(next, until, limit);
           batch.forEach(entry -> merged.put(entry.getKey(), entry.getValue()));
-          if (batch.size() == limit) {
+          if (Reader.isFull(batch, limit)) {
             byte[] last = batch.getLast().getKey();
             until = Arrays.copyOf(last, last.length + 1);
           }

@@ -198,7 +198,7 @@ final class RocksEngine implements StorageEngine {
                 ReadOptions range =
                     new ReadOptions().setSnapshot(moment).setIterateUpperBound(end);
                 RocksIterator at = db.newIterator(range)) {
-              for (at.seek(from); found.size() < limit && at.isValid(); at.next()) {
+              for (at.seek(from); !Reader.isFull(found, limit) && at.isValid(); at.next()) {
                 found.add(Map.entry(at.key(), at.value()));
               }
               at.status();

@@ -33,12 +33,24 @@ public interface StorageEngine extends Closeable {
 
   /** Reads entries. */
   interface Reader {
+    /** A scan should stop once its values have this many bytes. */
+    int SCAN_BYTES = 256 * 1024;
+
+    /** Whether more entries may follow those that a scan has returned. */
+    static boolean isFull(List<Map.Entry<byte[], byte[]>> batch, int limit) {
+      long bytes = 0;
+      for (Map.Entry<byte[], byte[]> entry : batch) {
+        bytes += entry.getValue().length;
+      }
+      return batch.size() >= limit || bytes >= SCAN_BYTES;
+    }
+
     /** Null if there is none. */
     byte @Nullable [] get(byte[] key) throws IOException;
 
     /**
-     * The first entries from a key on and below another, in order; fewer only at the end. If there
-     * is damage among them, it fails.
+     * The first entries from a key on and below another, in order; fewer only at the end, or if
+     * their values have {@link #SCAN_BYTES} or more. If there is damage among them, it fails.
      */
     List<Map.Entry<byte[], byte[]>> scan(byte[] from, byte[] below, int limit) throws IOException;
   }

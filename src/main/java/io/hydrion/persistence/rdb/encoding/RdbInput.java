@@ -21,7 +21,7 @@ public final class RdbInput {
    * The window is an array whose range [at, end) has been fetched but not read. When a read needs
    * more, read bytes are dropped: the rest, and any held strings before it, moves to the front, and
    * the space behind it is filled from the file. For a read longer than the window, the window
-   * doubles repeatedly as bytes arrive, so a false length costs no memory. It shrinks to its
+   * grows repeatedly as bytes arrive, so a false length costs no memory. It shrinks to its
    * original size as soon as the rest fits.
    */
   public static final int WINDOW = 256 * 1024;
@@ -177,10 +177,13 @@ public final class RdbInput {
     moved(source, from);
   }
 
-  /** Doubles the window, or makes it as long as a read of this many bytes needs. */
+  /** Grows the window for a read of this many bytes, so that the last step is from a quarter. */
   private void grow(int n) {
     int from = keptFrom();
-    long wanted = Math.min(2L * a.length, (long) at - from + n);
+    long wanted = (long) at - from + n;
+    while (wanted > 4L * a.length) {
+      wanted = (wanted + 3) / 4;
+    }
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
     if (larger == null) {
       throw new StoreFullException("no room on the heap for a string of over " + a.length);

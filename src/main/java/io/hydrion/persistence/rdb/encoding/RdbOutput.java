@@ -85,7 +85,8 @@ public final class RdbOutput {
 
   private void grow(int n) {
     int from = length;
-    long wanted = Math.max((long) from + n, Math.min(2L * a.length, (long) a.length + (64 << 20)));
+    long needed = (long) from + n + FIRST; // what follows a long string must not double the array
+    long wanted = Math.max(needed, Math.min(2L * a.length, (long) a.length + (64 << 20)));
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
     if (larger == null) {
       throw StoreFullException.beforeChanges(wanted);

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb.encoding;
 
+import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +27,7 @@ public final class RdbString {
   }
 
   public byte[] copy() {
-    return Bytes.copy(bytes, offset, length);
+    return Copies.of(bytes, offset, length);
   }
 
   /** The string as Latin-1 text. */

@@ -1,0 +1,82 @@
+package io.hydrion.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.memory.Heap;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordedEvent;
+import jdk.jfr.consumer.RecordingFile;
+
+/**
+ * A large allocation that does not ask the heap ends a full server only now and then, so the flight
+ * recorder looks for such allocations instead.
+ */
+public final class LargeAllocations {
+  public static final String LARGE = "a".repeat(3 << 20);
+
+  /** Classes and methods that ask for room before, for all of the copies that they make. */
+  private static final Pattern ASKED_BEFORE =
+      Pattern.compile(
+          "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve)|\\.Entry\\.copyKey"
+              + " < .*\\.(Database\\.notifyEvent|StoreRules\\.keyOf)"
+              + "|^io\\.hydrion\\.(lua|event)\\.");
+
+  private static final Pattern TEST = Pattern.compile("Test[.$]");
+
+  private LargeAllocations() {}
+
+  /** Splits a text at semicolons and lines; an {@code @} stands for {@link #LARGE}. */
+  public static List<String[]> commands(String text) {
+    return Stream.of(text.split("; |\n", 0))
+        .map(
+            command ->
+                Stream.of(command.split(" ", 0))
+                    .map(word -> word.replace("@", LARGE))
+                    .toArray(String[]::new))
+        .toList();
+  }
+
+  /** Returns the methods that have asked the heap, of which there must be some. */
+  public static Set<String> assertThatAllAsk(Path directory, Runnable use) throws IOException {
+    Path file = directory.resolve("allocations.jfr");
+    try (Recording recording = new Recording()) {
+      recording.enable("jdk.ObjectAllocationOutsideTLAB").withStackTrace();
+      recording.enable("jdk.ObjectAllocationInNewTLAB").withStackTrace();
+      recording.start();
+      use.run();
+      recording.dump(file);
+    }
+    Set<String> checked = new TreeSet<>();
+    Set<String> unchecked = new TreeSet<>();
+    for (RecordedEvent event : RecordingFile.readAllEvents(file)) {
+      List<String> stack =
+          event.getLong("allocationSize") < LARGE.length() ? List.of() : stack(event);
+      String place = String.join(" < ", stack.stream().limit(2).toList());
+      if (stack.isEmpty() || stack.stream().anyMatch(TEST.asPredicate())) {
+        continue;
+      } else if (stack.stream().anyMatch(frame -> frame.startsWith(Heap.class.getName() + "."))) {
+        checked.addAll(stack);
+      } else if (!ASKED_BEFORE.matcher(place).find()) {
+        unchecked.add(place);
+      }
+    }
+    assertThat(unchecked).isEmpty();
+    assertThat(checked).isNotEmpty();
+    return checked;
+  }
+
+  /** The project's own methods, from the innermost one. */
+  private static List<String> stack(RecordedEvent event) {
+    return event.getStackTrace().getFrames().stream()
+        .map(frame -> frame.getMethod().getType().getName() + "." + frame.getMethod().getName())
+        .filter(name -> name.startsWith("io.hydrion.") && !name.contains(".Bytes."))
+        .toList();
+  }
+}
