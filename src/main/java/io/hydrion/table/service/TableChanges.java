@@ -557,7 +557,7 @@ final class TableChanges {
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
     long withIndex = table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows();
-    if (changes && !drops && withIndex > request.worker().context().budget().limit()) {
+    if (changes && !drops && withIndex > MemoryCheck.valueBytesMax(request)) {
       out.error("OOM the table would not fit into maxmemory with this index");
     } else if (changes) {
       define(request, out, table, now.withIndexes(indexed));
