@@ -393,7 +393,13 @@ public final class Engine implements AutoCloseable {
     tiering.start(memoryThread);
     context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
-    cron.every(EventService.RETRY_MILLIS, events::retryOpen);
+    cron.every(
+        EventService.RETRY_MILLIS,
+        () -> {
+          if (!persistence.loading().isRunning()) { // until then, it may yet join a cluster
+            events.retryOpen();
+          }
+        });
     startBudget();
     persistence.rdbSaver().start();
     persistence.durability().aofRewriter().start();

@@ -147,6 +147,11 @@ public final class ServerFlags {
     return writeError(-1);
   }
 
+  /** As {@link #writeError()}, for writes that make room on a full disk. */
+  public @Nullable String freeingError() {
+    return writeError(~(CANNOT_LOG | CANNOT_SAVE));
+  }
+
   /** The error reply to writes because of the disk; null: none. */
   public @Nullable String diskError() {
     return writeError(CANNOT_LOG | CANNOT_SAVE);

@@ -34,6 +34,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /** The servers that receive this one's changes. Thread-safe. */
 public final class Replicas {
@@ -247,6 +248,11 @@ public final class Replicas {
     replica.session().output().send(Bytes.of("+CONTINUE" + name + "\r\n"));
     begin(replica, true);
     return true;
+  }
+
+  /** The error for a replica whose full sync is known to fail; else null. */
+  public @Nullable String copyError(Replica replica) {
+    return replica.knowsEvents() ? replicatedState.copyError() : null;
   }
 
   /**

@@ -56,6 +56,11 @@ public interface ReplicatedState {
    */
   void write(AuxFields copy) throws IOException;
 
+  /** The error for a full sync, if {@link #write} is known to fail; else null. Does not block. */
+  default @Nullable String copyError() {
+    return null;
+  }
+
   /** The end position; 0: there is nothing. May block. */
   long end() throws IOException;
 

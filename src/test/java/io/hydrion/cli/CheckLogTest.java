@@ -193,12 +193,17 @@ class CheckLogTest {
     Files.write(file, bytes);
     try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString())) {
       assertThat(http.get("/streams/a?from=2")).startsWith("200 ");
+    }
+    try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString())) {
+      assertThat(http.get("/ready")).as("before any use").startsWith("503 ");
+      assertThat(http.get("/streams/a?from=2")).startsWith("200 ");
       assertThat(http.get("/ready")).startsWith("503 ").contains("events are damaged");
       assertThat(http.get("/metrics"))
           .containsPattern("events_damaged 1")
-          .containsPattern("events_last_write_status 0");
+          .containsPattern("events_last_write_status 1");
       assertThat(run("", events, "--fix", "--yes")).as("while the server runs").isOne();
     }
+    bytes = Files.readAllBytes(file); // the server has closed it
     assertThat(run("", file.toString())).isOne();
     assertThat(printed).contains(file.getFileName() + ", offset", "Version 1 of the stream a");
     assertThat(run("n", events, "--fix")).isOne();

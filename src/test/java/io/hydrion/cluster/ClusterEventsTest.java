@@ -10,6 +10,7 @@ import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.client.EventClient;
 import io.hydrion.testing.DataFiles;
+import io.hydrion.testing.EventFiles;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.net.URI;
@@ -323,6 +324,30 @@ class ClusterEventsTest extends TwoNodes {
                   .limit(3)
                   .map(ClusterEventsTest::eventId))
           .containsExactly("id: " + checkpoint, "a1", "a2");
+    }
+  }
+
+  @Test
+  @Timeout(120)
+  void damage_isToldToSubscribers_toFullSyncs_andAmongTheProblems() throws Exception {
+    append(first, "a", 0);
+    call(second, "EVENT.APPEND a victim");
+    EventFiles.damage(
+        Path.of(call(second, "CONFIG GET dir").replaceAll("[^/]*(/[^]}]*).*", "$1")), "victim");
+
+    try (RawSocket client = new RawSocket(first.port())) {
+      client.call("EVENT.SUBSCRIBEALL", "CLUSTER");
+      String message;
+      do {
+        message = client.reply(60_000);
+      } while (!message.contains("\nevent."));
+      assertThat(message).contains("event.error", "IOERR", "are damaged");
+    }
+    assertThat(send(request(first, "/subscribe/streams/a?from=1"))).contains("are damaged");
+    assertThat(call(second, "CLUSTER PROBLEMS")).contains("has damaged events", "check-log");
+    try (RawSocket backup = new RawSocket(second.port())) {
+      backup.call("REPLCONF", "capa", "events");
+      assertThat(backup.call("PSYNC", "?", "-1")).contains("-IOERR", "damaged", "check-log");
     }
   }
 

@@ -123,6 +123,7 @@ public final class SimulatedDisk implements Disk {
   private final Map<Path, Inode> syncedNames = new LinkedHashMap<>();
   private final List<Change> changes = new ArrayList<>();
   private long calls;
+  private long capacity = Long.MAX_VALUE;
   private long failIn;
   private @Nullable Call failing;
   private String failure = "";
@@ -160,6 +161,16 @@ public final class SimulatedDisk implements Disk {
   public synchronized void failAll(String text) {
     fails = text != null;
     failure = text == null ? "" : text;
+  }
+
+  /** Limits the size of all files together: a write beyond it is cut short, and fails. */
+  public synchronized void setCapacity(long bytes) {
+    capacity = bytes;
+  }
+
+  /** The size of all files together. */
+  public synchronized long used() {
+    return names.values().stream().mapToLong(inode -> inode.size).sum();
   }
 
   /** Is run by whoever syncs a file, before it is synced. */
@@ -421,6 +432,11 @@ public final class SimulatedDisk implements Disk {
       synchronized (SimulatedDisk.this) {
         assert !isClosed;
         boolean isFailing = step(Call.WRITE, len);
+        long room = capacity == Long.MAX_VALUE ? len : capacity - used() + inode.size - at;
+        if (len > room) {
+          inode.write(at, a, off, (int) Math.max(0, room));
+          throw new IOException("No space left on device");
+        }
         inode.write(at, a, off, isFailing || isCut ? random.nextInt(len + 1) : len);
         end(isFailing);
         at += kept;

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
 
 /** The event streams of this node, which move with the slots of their names. Thread-safe. */
 public interface MigratingStreams {
@@ -11,6 +12,9 @@ public interface MigratingStreams {
   interface Sink {
     void accept(byte[] records) throws IOException;
   }
+
+  /** What is wrong with their files, as a node's problem; null if nothing is. Does not block. */
+  @Nullable String problem();
 
   /** Waits for the appends that have been admitted. */
   void awaitAppends();

@@ -304,7 +304,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public List<String> problems() {
     return cluster.isClosed()
         ? List.of()
-        : Stream.concat(problems.list().stream(), Stream.ofNullable(failedMove())).toList();
+        : Stream.concat(
+                problems.list().stream(),
+                Stream.of(server.streams().problem(), failedMove()).filter(Objects::nonNull))
+            .toList();
   }
 
   /** The last failure, while its slots are here and their target is in the cluster; or null. */

@@ -393,6 +393,9 @@ public final class ReplicationCommands {
     Session session = request.session();
     Replicas replicas = replication.replicas();
     Replica replica = replicas.of(session);
+    if (replicas.copyError(replica) instanceof String error) {
+      throw new CommandError(error);
+    }
     request.await(
         () -> replicas.copyTo(replica, tellsPlace),
         (then, reply) -> {

@@ -113,10 +113,18 @@ public final class DiskPurge implements AutoCloseable {
     if (mover != null) {
       mover.dropHiddenCopies();
     }
-    events.purge();
+    IOException left = null;
+    try {
+      events.purge();
+    } catch (IOException e) {
+      left = e; // the keys can still be purged
+    }
     dataset.awaitCopies(); // after the events, which a full sync reads from their files
     replication.purgeBacklog(dataset::isAborted);
     dataset.run();
+    if (left != null) {
+      throw left;
+    }
   }
 
   /** Makes a running purge fail, and waits for its end. */

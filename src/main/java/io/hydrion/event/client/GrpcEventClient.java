@@ -22,6 +22,8 @@ import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.common.ServiceMethod;
 import io.vertx.grpc.common.ServiceName;
 import java.net.URI;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -153,7 +155,11 @@ final class GrpcEventClient extends EventClient {
       return null;
     }
     boolean isWrong = status == GrpcStatus.INVALID_ARGUMENT;
-    String text = response.statusMessage();
+    String late = response.trailers() == null ? null : response.trailers().get("grpc-message");
+    String text = // Vert.x looks only at the headers
+        late == null
+            ? response.statusMessage()
+            : URLDecoder.decode(late.replace("+", "%2B"), StandardCharsets.UTF_8);
     return AppendErrors.read(response.headers(), isWrong, isWrong ? text : status + " " + text);
   }
 

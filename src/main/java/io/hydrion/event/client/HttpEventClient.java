@@ -28,6 +28,8 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The event store client for JSON over HTTP/1.1. */
@@ -192,12 +194,17 @@ final class HttpEventClient extends EventClient {
     return events;
   }
 
-  /** The event in a line of a response with server-sent events. */
-  private static @Nullable Event sent(Buffer line) {
+  /** The event in a line of a response with server-sent events; null also for an error. */
+  private static @Nullable Event sent(Buffer line, Consumer<Exception> onFinalError) {
     int start = DATA.length();
-    return line.length() > start && line.getString(0, start).equals(DATA)
-        ? event(parse(line.getBytes(start, line.length())))
-        : null;
+    if (line.length() <= start || !line.getString(0, start).equals(DATA)) {
+      return null;
+    }
+    JsonNode json = parse(line.getBytes(start, line.length()));
+    if (json.path("final").asBoolean()) {
+      onFinalError.accept(new IOException(json.path("error").asText()));
+    }
+    return json.has("error") ? null : event(json);
   }
 
   // ---- the store
@@ -249,8 +256,9 @@ final class HttpEventClient extends EventClient {
 
   private static EventConnection<?> arrival(HttpClientResponse response) {
     RecordParser lines = RecordParser.newDelimited("\n", response).maxRecordSize(LINE_MAX);
+    AtomicReference<@Nullable Exception> refusal = new AtomicReference<>();
     return new EventConnection<>(
-        lines, HttpEventClient::sent, () -> null, () -> response.request().reset());
+        lines, line -> sent(line, refusal::set), refusal::get, () -> response.request().reset());
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.hydrion.event.http;
 
 import io.hydrion.event.AppendException;
 import io.hydrion.event.client.AppendErrors;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.util.text.Printable;
 import io.vertx.core.MultiMap;
@@ -9,6 +10,7 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.server.GrpcServerResponse;
+import java.io.IOException;
 import java.util.NoSuchElementException;
 import java.util.concurrent.CompletionException;
 import org.apache.logging.log4j.LogManager;
@@ -57,6 +59,9 @@ record EventFailure(
     if (why instanceof NoSuchElementException) {
       return new EventFailure(404, GrpcStatus.NOT_FOUND, text, null);
     }
+    if (why instanceof IOException failure && DiskHealth.isDamage(failure)) {
+      return new EventFailure(503, GrpcStatus.DATA_LOSS, text, null); // its node has logged it
+    }
     LOG.error("The event store has failed", why);
     return new EventFailure(503, GrpcStatus.UNAVAILABLE, text, null);
   }
@@ -85,6 +90,16 @@ record EventFailure(
         .setStatusCode(httpStatus)
         .putHeader("content-type", "application/json")
         .end(body.add('}').toBuffer());
+  }
+
+  /** Ends server-sent events with one that says why, and whether to give up. */
+  void sendAsEvent(HttpServerResponse response) {
+    if (!response.ended() && !response.closed()) {
+      boolean isFinal = httpStatus < 429 || grpcStatus == GrpcStatus.DATA_LOSS;
+      OutputBuffer event = new OutputBuffer(text.length() + 64);
+      event.add("event: error\ndata: {\"error\":").string(text);
+      response.end(event.add(",\"final\":" + isFinal + "}\n\n").toBuffer());
+    }
   }
 
   /** Ends a call; the text includes the current version where relevant. */

@@ -294,7 +294,8 @@ public final class EventGrpc implements Routes {
             store ->
                 isLive
                     ? Map.entry(store, StoreReads.start(store, which, false))
-                    : Map.entry(RequiredReads.stream(store, which), which)),
+                    : Map.entry(
+                        RequiredReads.stream(store, which), new StoreReads.Start(which, 0))),
         start -> {
           if (count > 0) {
             stream.sendPage(which, count);

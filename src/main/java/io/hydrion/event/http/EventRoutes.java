@@ -30,6 +30,7 @@ import io.vertx.ext.web.handler.HttpException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -331,7 +332,11 @@ public final class EventRoutes implements Routes {
   }
 
   private static boolean flag(RoutingContext context, String name) {
-    return Boolean.parseBoolean(context.request().getParam(name));
+    return switch (context.request().getParam(name, "false").toLowerCase(Locale.ROOT)) {
+      case "true" -> true;
+      case "false" -> false;
+      default -> throw new HttpException(400, "ERR " + name + " must be true or false");
+    };
   }
 
   private static Selection selection(
@@ -365,7 +370,7 @@ public final class EventRoutes implements Routes {
         store -> {
           context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
           if (count == 0) {
-            response.sendAll(store, which, false);
+            response.sendAll(store, new StoreReads.Start(which, 0), false);
           } else {
             response.sendPage(which, count);
           }
@@ -389,7 +394,7 @@ public final class EventRoutes implements Routes {
         start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
           if (isNewOnly) { // so that a client that reconnects does not start anew
-            context.response().write("id: " + (start.getValue().from() - 1) + "\n\n");
+            context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
           }
           response.sendAll(start.getKey(), start.getValue(), true);
         });
@@ -427,7 +432,11 @@ public final class EventRoutes implements Routes {
           response.end();
           return;
         }
-        EventFailure.of(failure).send(response);
+        if (isLive) {
+          EventFailure.of(failure).sendAsEvent(response);
+        } else {
+          EventFailure.of(failure).send(response);
+        }
         if (!response.ended()) { // too late for a status: the client sees that it is cut off
           response.reset();
         }

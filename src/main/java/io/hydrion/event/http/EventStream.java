@@ -70,8 +70,8 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   }
 
   /** Sends all pages. */
-  void sendAll(EventStore store, Selection which, boolean isLive) {
-    reads(store).pages(which, isLive).subscribe(this);
+  void sendAll(EventStore store, StoreReads.Start start, boolean isLive) {
+    reads(store).pages(start, isLive).subscribe(this);
   }
 
   /** Sends one page only. */

@@ -39,6 +39,9 @@ final class IndexWriter {
     disk.delete(path);
     try (PageWriter out = new PageWriter(disk.create(path))) {
       new IndexWriter(parts, seed, out, BloomFilter.forHashes(hashes)).write();
+    } catch (IOException e) {
+      disk.delete(path); // it may have taken the last room
+      throw e;
     }
   }
 

@@ -8,16 +8,24 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /** What is wrong with the files of a store. Logs each change. Thread-safe. */
 public final class DiskHealth {
   private static final Logger LOG = LogManager.getLogger(DiskHealth.class);
-  private static final int PROBE_BYTES = 1 << 20;
+
+  /** A disk with less room than this counts as full. */
+  public static final int PROBE_BYTES = 1 << 20;
+
+  /** What an administrator can do about damage. */
+  public static final String REMEDY =
+      "Fail over to a replica, or stop the server and run 'hydrion check-log --fix' on its events.";
 
   private final Disk disk;
   private final Path probe;
   private volatile boolean isDamaged;
   private volatile boolean isWritable = true;
+  private volatile @Nullable IOException loss;
 
   DiskHealth(Disk disk, Path directory) {
     this.disk = disk;
@@ -32,6 +40,15 @@ public final class DiskHealth {
   /** Whether damage has been found since the store was opened. */
   public boolean isDamaged() {
     return isDamaged;
+  }
+
+  /** Damage that is known to stop a read of all records; null if there is none. */
+  public @Nullable IOException loss() {
+    return loss;
+  }
+
+  void lost(IOException damage) {
+    loss = damage;
   }
 
   /** False from a failed write until a {@link #probe} succeeds. */
@@ -59,7 +76,7 @@ public final class DiskHealth {
     }
   }
 
-  /** Finds out whether there is room again: a server that is not ready may get no appends. */
+  /** Finds out whether there is room: a server that is not ready may get no appends. */
   public void probe() {
     try {
       disk.delete(probe);
@@ -68,10 +85,12 @@ public final class DiskHealth {
       } finally {
         disk.delete(probe);
       }
-      isWritable = true;
-      LOG.info("Events can be written again");
+      if (!isWritable) {
+        isWritable = true;
+        LOG.info("Events can be written again");
+      }
     } catch (IOException e) {
-      // Not yet.
+      writeFailed(e);
     }
   }
 }

@@ -4,7 +4,6 @@ import io.hydrion.event.AppendResult;
 import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.persistence.log.LogDamageException;
-import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.Printable;
@@ -65,15 +64,10 @@ public final class EventRepair implements Closeable {
   public boolean check() throws IOException {
     end = segments.open();
     for (EventSegment segment : segments.list()) {
-      try (Disk.Input in = disk.open(segment.file())) {
-        WalReader reader = new WalReader(in, segment.first());
-        while (reader.next()) {
-          // to its end
-        }
-        if (EventSegments.isDamaged(reader, segments.after(segment) == null)) {
-          damaged.add(segment);
-          report.accept("File " + segment.file().getFileName() + ", offset " + reader.valid());
-        }
+      long offset = segments.findDamage(segment);
+      if (offset >= 0) {
+        damaged.add(segment);
+        report.accept("File " + segment.file().getFileName() + ", offset " + offset);
       }
     }
     if (damaged.isEmpty()) {
@@ -101,6 +95,11 @@ public final class EventRepair implements Closeable {
         continue;
       }
       follow(cursor.record(), streams);
+    }
+    if (!lost.isEmpty()) {
+      report.accept(
+          "A lost record may be a deletion or a retention. Then deleted or expired events come"
+              + " back: repeat EVENT.DELETE and EVENT.RETAIN after the repair.");
     }
     if (lost.containsKey(end) && !replacements.containsKey(end - 1)) {
       replace(end - 1, Kind.NO_SNAPSHOT, FILLER, 0);

@@ -6,6 +6,7 @@ import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -34,6 +35,9 @@ public final class EventSegments {
   private static final byte TRAILER = 7;
   private static final int PEEK_BYTES = 64 * 1024;
   private static final int TRAILER_SIZE = WalDirectory.RECORD_HEAD + 16;
+
+  /** Added to a segment's name, for an empty file that says it was found damaged. */
+  private static final String MARK = ".bad";
 
   private final Disk disk;
   private final Path directory;
@@ -90,7 +94,8 @@ public final class EventSegments {
     return all.get(Math.max(0, indexOf(all, position)));
   }
 
-  @Nullable EventSegment after(EventSegment segment) {
+  /** The segment that follows; null for the last. */
+  public @Nullable EventSegment after(EventSegment segment) {
     List<EventSegment> all = list;
     int i = indexOf(all, segment.first()) + 1;
     return i < all.size() ? all.get(i) : null;
@@ -112,7 +117,61 @@ public final class EventSegments {
   }
 
   int read(EventSegment segment, long at, byte[] into, int off, int len) throws IOException {
-    return files.read(segment.file(), at, into, off, len);
+    try {
+      return files.read(segment.file(), at, into, off, len);
+    } catch (EncryptionException e) {
+      health.lost(e);
+      report(segment, e);
+      throw e;
+    }
+  }
+
+  /** Reports damage, and marks its segment, so that the next start looks at it again. */
+  void report(EventSegment segment, IOException damage) {
+    health.readFailed(damage);
+    try {
+      if (!disk.exists(mark(segment))) {
+        disk.create(mark(segment)).close();
+        disk.syncDirectory(directory);
+      }
+    } catch (IOException e) {
+      // The next read of the damage tries again.
+    }
+  }
+
+  private static Path mark(EventSegment segment) {
+    return segment.file().resolveSibling(segment.file().getFileName() + MARK);
+  }
+
+  /** Whether a store that is not open has a segment that was found damaged. */
+  public static boolean hasMarks(Disk disk, Path directory) throws IOException {
+    List<String> names = disk.list(directory);
+    return names.stream().anyMatch(name -> isSegment(name) && names.contains(name + MARK));
+  }
+
+  /** Reads a segment through; returns the offset of its first damage, or -1. */
+  long findDamage(EventSegment segment) throws IOException {
+    try (Disk.Input in = disk.open(segment.file())) {
+      WalReader reader = new WalReader(in, segment.first());
+      while (reader.next()) {
+        // to its end
+      }
+      return isDamaged(reader, after(segment) == null) ? reader.valid() : -1;
+    }
+  }
+
+  /** Reports a marked segment again, unless a sound copy has taken its place. */
+  private void checkMarked(EventSegment segment) throws IOException {
+    try {
+      long offset = findDamage(segment);
+      if (offset < 0) {
+        disk.delete(mark(segment));
+      } else {
+        health.readFailed(RecordCursor.damage(segment, offset, ""));
+      }
+    } catch (EncryptionException e) {
+      health.readFailed(e);
+    }
   }
 
   /**
@@ -163,6 +222,9 @@ public final class EventSegments {
     }
     disk.delete(old.file());
     files.forget(old.file());
+    if (disk.exists(mark(old))) {
+      disk.delete(mark(old));
+    }
   }
 
   /** Deletes what is left of replaced segments, and makes all deletions durable. */
@@ -219,7 +281,11 @@ public final class EventSegments {
             "The events from position " + reached + " on are missing");
       }
       reached = segment.isSame(found.getLast()) ? end : endOfClosed(segment);
+      if (disk.exists(mark(segment))) {
+        checkMarked(segment);
+      }
     }
+    disk.delete(directory.resolve(SegmentRewrite.TEMPORARY));
     return Math.max(0, end);
   }
 
@@ -263,7 +329,7 @@ public final class EventSegments {
       if (size <= WalDirectory.SEGMENT_HEAD && !isLast) {
         throw damage; // a reader would find nothing wrong in it
       }
-      health.readFailed(damage);
+      report(segment, damage);
       damageAtEnd = isLast ? damage : damageAtEnd;
       return scanDamaged(segment);
     }
@@ -281,7 +347,7 @@ public final class EventSegments {
   /**
    * Whether a segment that has been read to its end has more wrong with it than a crash explains.
    */
-  static boolean isDamaged(WalReader reader, boolean isLast) {
+  private static boolean isDamaged(WalReader reader, boolean isLast) {
     return reader.end() == WalReader.End.BAD || (reader.end() == WalReader.End.TORN && !isLast);
   }
 

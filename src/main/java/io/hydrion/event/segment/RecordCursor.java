@@ -193,7 +193,8 @@ public final class RecordCursor {
   /** Goes to the next whole record, or to the end of the file. */
   private void skipDamage() throws IOException {
     long start = offset();
-    segments.health().readFailed(damage(requireNonNull(segment), start, ""));
+    EventSegment in = requireNonNull(segment);
+    segments.report(in, damage(in, start, ""));
     // The stated length comes first, because an event's data may look like records.
     int stated = has(HEAD) ? Bytes.getInt(buffer, at) : 0;
     if (stated > 0 && stated <= EventRecord.PAYLOAD_MAX) {
@@ -228,7 +229,10 @@ public final class RecordCursor {
   private void checkNothingLost(long damagedAt, long resumed) throws LogDamageException {
     if (damagedAt >= 0 && resumed > next) {
       next = resumed;
-      throw damage(requireNonNull(segment), damagedAt, ", before position " + resumed);
+      LogDamageException loss =
+          damage(requireNonNull(segment), damagedAt, ", before position " + resumed);
+      segments.health().lost(loss);
+      throw loss;
     }
   }
 

@@ -16,6 +16,7 @@ public final class SegmentRewrite implements Closeable {
   private final EventSegment made;
   private final Disk.Output out;
   private byte[] buffer;
+  private boolean isFinished;
   private int to = WalDirectory.SEGMENT_HEAD;
 
   public SegmentRewrite(EventSegments segments, EventSegment old) throws IOException {
@@ -49,11 +50,16 @@ public final class SegmentRewrite implements Closeable {
     byte[] trailer = EventSegments.trailer(made.offsets(), (int) out.size(), end);
     out.write(trailer, 0, trailer.length);
     out.sync();
+    isFinished = true;
   }
 
+  /** Deletes the temporary file, unless it is finished. */
   @Override
   public void close() throws IOException {
     out.close();
+    if (!isFinished) {
+      disk.delete(directory.resolve(TEMPORARY));
+    }
   }
 
   /** Gives the finished and closed file its name, from when on it counts. */

@@ -115,6 +115,11 @@ public final class SegmentWriter {
     failure = damage;
   }
 
+  /** The size of the segment that is written to. */
+  public long size() {
+    return size;
+  }
+
   /** The segment that is written to. */
   public EventSegment segment() {
     return segment;

@@ -8,6 +8,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StorePeers;
 import io.hydrion.event.store.StoreReplication;
@@ -134,6 +135,17 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   @Override
   public CompletableFuture<byte[]> answer(byte[] question) {
     return events.call(store -> new StoreReplication(store).answer(question, events.readMemory()));
+  }
+
+  @Override
+  public @Nullable String problem() {
+    if (events.isDamaged()) {
+      return "has damaged events, which can't be read, moved or copied. " + DiskHealth.REMEDY;
+    }
+    return events.isWritable()
+        ? null
+        : "cannot write events; its log says why. If its disk is full, make room, or use"
+            + " EVENT.DELETE or EVENT.RETAIN and then EVENT.SCAVENGE.";
   }
 
   @Override

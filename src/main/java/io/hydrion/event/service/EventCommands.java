@@ -257,7 +257,8 @@ public final class EventCommands {
     await(request, operation, (again, out, result) -> reply.accept(out, result));
   }
 
-  private static String error(Throwable thrown) {
+  /** The error reply for a failure of the store. */
+  static String error(Throwable thrown) {
     Throwable why =
         thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
     if (why instanceof AppendException refusal) {

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
@@ -13,6 +14,7 @@ import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
@@ -147,6 +149,16 @@ public final class EventReplication implements ReplicatedState {
 
   private synchronized void sendHeartbeat() {
     propagate(told, Bytes.EMPTY, 0, 0);
+  }
+
+  @Override
+  public @Nullable String copyError() {
+    return events.ifOpen() instanceof EventStore store
+            && new StoreReplication(store).loss() instanceof IOException loss
+        ? "IOERR %s. %s"
+            .formatted(
+                Printable.withoutDirectories(String.valueOf(loss.getMessage())), DiskHealth.REMEDY)
+        : null;
   }
 
   @Override

@@ -61,6 +61,14 @@ public final class EventReplies {
     }
   }
 
+  /** Tells a subscriber why its subscription ends. */
+  static void error(RespWriter out, @Nullable String stream, String error) {
+    out.push(3);
+    out.bulk("event.error");
+    name(out, stream);
+    out.bulk(Bytes.utf8(error));
+  }
+
   /**
    * Tells a client that a subscription has begun or ended, and how many it has now.
    *

@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
 import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.segment.DiskHealth;
+import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.EventStores;
 import io.hydrion.event.store.ReadMemory;
@@ -64,6 +65,10 @@ public final class EventService implements AutoCloseable {
   private volatile @Nullable EventStore store;
   private volatile @Nullable StorePeers peers;
   private volatile @Nullable IOException openFailure;
+
+  /** What the directory showed at the start; it counts until the store is opened. */
+  private volatile boolean wasDamaged;
+
   private boolean isClosed;
 
   /** Whether a copy of the primary's store is being built or installed. */
@@ -92,6 +97,22 @@ public final class EventService implements AutoCloseable {
     subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);
     of.setReplicatedState(replication);
+    checkDirectory();
+  }
+
+  /** Finds the faults that have outlasted a restart, without opening the store. */
+  private void checkDirectory() {
+    Path directory = directory("");
+    try {
+      if (Files.isDirectory(directory)) {
+        wasDamaged = EventSegments.hasMarks(disk, directory);
+        if (directory.toFile().getUsableSpace() < DiskHealth.PROBE_BYTES) {
+          openFailure = new IOException("the disk is full");
+        }
+      }
+    } catch (IOException e) {
+      openFailure = e;
+    }
   }
 
   /** What bounds the reads of clients and of other nodes. */
@@ -151,10 +172,10 @@ public final class EventService implements AutoCloseable {
     return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
   }
 
-  /** Tries again to open a store that could not be: a server that is not ready may get no calls. */
+  /** Opens a store that has shown a fault: a server that is not ready may get no calls. */
   public void retryOpen() {
     IOException failure = openFailure;
-    if (failure != null && !DiskHealth.isDamage(failure) && !lock.isLocked()) {
+    if ((failure == null ? wasDamaged : !DiskHealth.isDamage(failure)) && !lock.isLocked()) {
       var unused = whenOpen();
     }
   }
@@ -163,7 +184,9 @@ public final class EventService implements AutoCloseable {
   public boolean isDamaged() {
     EventStore open = store;
     IOException failure = openFailure;
-    return open != null ? open.isDamaged() : failure != null && DiskHealth.isDamage(failure);
+    return open != null
+        ? open.isDamaged()
+        : wasDamaged || (failure != null && DiskHealth.isDamage(failure));
   }
 
   /** False if the last attempt to write to the store, or to open it, has failed. */
@@ -217,6 +240,7 @@ public final class EventService implements AutoCloseable {
       }
       LOG.info("The event store is open, with {} positions", open.end());
       store = open;
+      wasDamaged = false;
       return open;
     } finally {
       lock.unlock();
@@ -320,6 +344,7 @@ public final class EventService implements AutoCloseable {
     try {
       EventStore old = store;
       store = null;
+      wasDamaged = false;
       openFailure = null;
       if (old != null) {
         old.close();

@@ -2,7 +2,6 @@ package io.hydrion.event.service;
 
 import io.hydrion.event.AppendException;
 import io.hydrion.event.Event;
-import io.hydrion.event.Selection;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory;
 import io.hydrion.event.store.ReadMemory.Reader;
@@ -49,8 +48,8 @@ public final class EventSubscriptions {
    *
    * @return a task that starts sending events
    */
-  public Runnable add(Session s, EventStore store, Selection from) {
-    Push push = new Push(s, from.stream());
+  public Runnable add(Session s, EventStore store, StoreReads.Start from) {
+    Push push = new Push(s, from.which().stream());
     Map<String, Push> own = clients.computeIfAbsent(s, session -> new TreeMap<>());
     synchronized (own) {
       Push old = own.put(push.key(), push);
@@ -172,16 +171,23 @@ public final class EventSubscriptions {
           "A subscription to events of client {} has failed",
           session.address(),
           thrown);
-      onComplete();
+      finish(EventCommands.error(thrown));
     }
 
-    /** Tells the client that nothing more will come, so that it can resubscribe. */
     @Override
     public void onComplete() {
+      finish(null);
+    }
+
+    /** Tells the client that nothing more will come, and why, so that it can resubscribe. */
+    private void finish(@Nullable String error) {
       if (getAsBoolean()) {
         remove(session, stream);
         RespWriter out = new RespWriter();
         out.setResp3(session.isResp3());
+        if (error != null) {
+          EventReplies.error(out, stream, error);
+        }
         EventReplies.confirmation(out, "event.unsubscribe", stream, session);
         session.output().send(out.toBytes());
       }

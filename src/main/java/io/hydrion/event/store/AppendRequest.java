@@ -152,6 +152,11 @@ final class AppendRequest {
     return original == null;
   }
 
+  /** Whether it may use the reserve of the disk. Another store's records must stay in order. */
+  boolean freesSpace() {
+    return isNew() && kind != EventRecord.Kind.EVENT && kind != EventRecord.Kind.SNAPSHOT;
+  }
+
   /** Whether its record is in the batch. */
   boolean isWritten() {
     AppendResult place = where;

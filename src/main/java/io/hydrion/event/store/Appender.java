@@ -6,6 +6,7 @@ import io.hydrion.event.AppendResult;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.DiskReserve;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.EventSegment;
@@ -69,6 +70,7 @@ final class Appender {
   private final EventIndex index;
   private final EventSegments segments;
   private final SegmentWriter writer;
+  private final DiskReserve reserve;
   private final SyncSchedule syncs;
   private final Clock clock;
   private final boolean isSyncedEach;
@@ -99,6 +101,9 @@ final class Appender {
   private long next;
   private long probedNs;
 
+  /** Why the reserve is not whole in this turn, which then takes only what frees space. */
+  private @Nullable IOException noRoom;
+
   /** What this turn has taken. */
   private List<AppendRequest> batch = List.of();
 
@@ -115,6 +120,7 @@ final class Appender {
       EventIndex index,
       EventSegments segments,
       SegmentWriter writer,
+      DiskReserve reserve,
       long end,
       SyncPolicy durability,
       Clock clock,
@@ -123,6 +129,7 @@ final class Appender {
     this.index = index;
     this.segments = segments;
     this.writer = writer;
+    this.reserve = reserve;
     this.end = end;
     next = end;
     probedNs = clock.nanos();
@@ -149,6 +156,11 @@ final class Appender {
 
   void refuse(Supplier<@Nullable AppendException> why) {
     refusal = why;
+  }
+
+  /** Why new requests are refused now; null if they are not. */
+  @Nullable AppendException currentRefusal() {
+    return refusal.get();
   }
 
   void setRouter(StreamRouter value) {
@@ -235,9 +247,13 @@ final class Appender {
     turns.lock();
     try {
       writer.sync();
-      if (end > writer.segment().first() && !writer.rotateNow(end)) {
-        throw new IOException("no new file for events can be begun");
-      }
+      reserve.lendTo(
+          () -> {
+            if (end > writer.segment().first() && !writer.rotateNow(end)) {
+              throw new IOException("no new file for events can be begun; the disk may be full");
+            }
+            return true;
+          });
     } finally {
       turns.unlock();
     }
@@ -315,9 +331,11 @@ final class Appender {
     List<AppendRequest> taken = new ArrayList<>();
     batch = taken;
     to = SegmentWriter.ROOM;
-    IOException obstacle = queue.isEmpty() ? null : refusal();
+    boolean hasWork = !queue.isEmpty();
+    IOException obstacle = hasWork ? refusal() : null;
+    noRoom = hasWork && obstacle == null ? reserve.fill(writer.size()) : null;
     int count = 0;
-    for (; to < BATCH && count < REQUESTS_MAX; count++) {
+    for (; hasWork && to < BATCH && count < REQUESTS_MAX; count++) {
       AppendRequest request = queue.poll();
       if (request == null) {
         break;
@@ -358,7 +376,9 @@ final class Appender {
       probedNs = clock.nanos();
     } else if (clock.nanos() - probedNs >= PROBE_NS) {
       probedNs = clock.nanos();
-      segments.health().probe();
+      if (reserve.fill(writer.size()) == null) {
+        segments.health().probe();
+      }
     }
   }
 
@@ -367,7 +387,11 @@ final class Appender {
     IOException failure = writer.failure();
     if (failure == null && index.isBehind()) {
       try {
-        flushIndex();
+        reserve.lendTo(
+            () -> {
+              flushIndex();
+              return true;
+            });
       } catch (IOException e) {
         segments.health().writeFailed(e);
         failure = e;
@@ -591,6 +615,9 @@ final class Appender {
   }
 
   private void accept(AppendRequest request, long position, long nextVersion, long timeMillis) {
+    if (noRoom != null && !request.freesSpace()) {
+      throw new AppendException(Reason.NOT_WRITTEN, noRoom);
+    }
     int needed = to + request.size();
     if (needed > buffer.length) {
       buffer = Arrays.copyOf(buffer, needed);
@@ -632,7 +659,8 @@ final class Appender {
   private void commit() {
     int first;
     try {
-      first = writer.write(buffer, SegmentWriter.ROOM, to);
+      boolean frees = batch.stream().anyMatch(each -> each.isWritten() && each.freesSpace());
+      first = frees ? reserve.lendTo(this::write) : write();
     } catch (IOException e) {
       segments.health().writeFailed(e);
       rollBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
@@ -664,6 +692,13 @@ final class Appender {
     if (!isSynced) {
       syncs.written(to);
     }
+  }
+
+  private int write() throws IOException {
+    if (writer.failure() instanceof IOException failure) {
+      throw failure; // the first attempt could not be undone
+    }
+    return writer.write(buffer, SegmentWriter.ROOM, to);
   }
 
   /** Rolls back the records that could not be written, and every decision that depended on them. */

@@ -7,6 +7,7 @@ import io.hydrion.event.store.CheckpointReader.Step;
 import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
+import io.hydrion.persistence.log.LogDamageException;
 import java.io.IOException;
 import java.util.List;
 import org.apache.logging.log4j.LogManager;
@@ -67,6 +68,8 @@ final class ClusterFeed implements EventFeed.Source {
       checkpoint = checkpoint.with(step.slots(), step.mark());
       exhausted = step.page().isLast() ? exhausted + 1 : 0;
       return new Held<>(new Page(step.page().events(), 0, false), held.release());
+    } catch (LogDamageException e) {
+      throw e; // it is no use to ask again
     } catch (IOException | AppendException e) {
       if (e instanceof AppendException refusal && refusal.reason() != AppendException.Reason.BUSY) {
         throw refusal;

@@ -13,6 +13,7 @@ import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.DiskHealth;
+import io.hydrion.event.segment.DiskReserve;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
@@ -102,6 +103,7 @@ public final class EventStore implements Closeable {
   private final Closeable lock;
   private final OpenFiles files;
   private final DiskHealth health;
+  private final DiskReserve reserve;
   final EventIndex index;
   final SegmentWriter writer;
   final Subscriptions subscriptions = new Subscriptions();
@@ -140,6 +142,9 @@ public final class EventStore implements Closeable {
     Environment environment = Environment.system(clock, disk, recentBytesMax);
     try {
       EventStore store = new EventStore(directory, durability, environment);
+      if (store.isWritable()) {
+        store.health.probe();
+      }
       store.thread =
           Thread.ofPlatform()
               .daemon()
@@ -163,6 +168,7 @@ public final class EventStore implements Closeable {
       EventSegments segments = new EventSegments(disk, directory, files);
       health = segments.health();
       long end = segments.open();
+      reserve = new DiskReserve(segments, environment.segmentBytes);
       index =
           new EventIndex(
               disk,
@@ -179,9 +185,19 @@ public final class EventStore implements Closeable {
       fillIndex(segments, retentions, end);
       appender =
           new Appender(
-              index, segments, writer, end, durability, environment.clock, threads, subscriptions);
+              index,
+              segments,
+              writer,
+              reserve,
+              end,
+              durability,
+              environment.clock,
+              threads,
+              subscriptions);
       reader = new EventReader(index, segments, retentions, appender::end);
-      scavenger = new Scavenger(segments, reader, writer, appender, threads, environment.clock);
+      scavenger =
+          new Scavenger(segments, reader, writer, reserve, appender, threads, environment.clock);
+      var unused = reserve.fill(writer.size());
     } catch (IOException | RuntimeException e) {
       files.close();
       lock.close();
@@ -198,6 +214,7 @@ public final class EventStore implements Closeable {
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(index.end());
     LogDamageException loss = null;
+    boolean isUnfinished = false;
     while (true) {
       try {
         if (!cursor.next()) {
@@ -208,11 +225,12 @@ public final class EventStore implements Closeable {
         continue;
       }
       EventRecord record = cursor.record();
+      isUnfinished = record.isContinued();
       if (loss != null && record.position() - index.end() > UNFLUSHED_MAX) {
         throw loss;
       }
       if (loss == null && index.added(record.position())) { // even if many were scavenged
-        index.flush();
+        flushIfPossible();
       }
       Digest name = record.stream(index.seed());
       Digest stream = index.current(name);
@@ -239,11 +257,28 @@ public final class EventStore implements Closeable {
       }
     }
     if (loss == null && index.added(end)) {
-      index.flush();
+      flushIfPossible();
     }
     LogDamageException damage = loss == null ? segments.damageAtEnd() : loss;
-    if (damage != null) {
+    // If the index knows all that is lost, appends go on in a new file, whose end can be trusted.
+    if (damage != null
+        && (loss != null
+            || isUnfinished
+            || end == writer.segment().first()
+            || !writer.rotateNow(end))) {
       writer.refuse(damage);
+    }
+  }
+
+  /** A store must open on a full disk, to be freed. The memory of the index is bounded, though. */
+  private void flushIfPossible() throws IOException {
+    try {
+      index.flush();
+    } catch (IOException e) {
+      if (DiskHealth.isDamage(e) || index.isBehind()) {
+        throw e;
+      }
+      health.writeFailed(e);
     }
   }
 
@@ -267,7 +302,7 @@ public final class EventStore implements Closeable {
    * <p>If the stream has ever had an event with this id, nothing is appended and the result is that
    * event's location, regardless of the expected version.
    *
-   * @param expectedVersion how many events the stream must have had; or {@link #ANY_VERSION},
+   * @param expectedVersion the stream's {@link StreamVersions#expected}; or {@link #ANY_VERSION},
    *     {@link #NO_STREAM}, {@link #STREAM_EXISTS}
    * @throws IllegalArgumentException if the stream name is empty, a field is too long, or the
    *     version is below -2
@@ -417,7 +452,11 @@ public final class EventStore implements Closeable {
   private Flow.Publisher<Event> events(Selection which, boolean isLive) {
     return subscriber ->
         feed(
-            reads().source(which, isLive), which, subscriber, EventFeed.events(subscriber), isLive);
+            reads().source(new StoreReads.Start(which, 0), isLive),
+            which,
+            subscriber,
+            EventFeed.events(subscriber),
+            isLive);
   }
 
   /**
@@ -492,7 +531,7 @@ public final class EventStore implements Closeable {
   /**
    * Removes old snapshots, expired events and those of deleted streams from disk, in the
    * background. Their ids stay reserved and no position changes. The active segment is left for a
-   * later run.
+   * later run, unless the disk is full. Fails, after doing the rest, if something has to stay.
    */
   public CompletableFuture<ScavengeReport> scavenge() {
     CompletableFuture<ScavengeReport> report = new CompletableFuture<>();
@@ -542,7 +581,8 @@ public final class EventStore implements Closeable {
       Uninterruptibles.run(running::join);
     }
     try (lock;
-        files) {
+        files;
+        reserve) {
       appender.close();
       subscriptions.close();
       threads.stop();
@@ -550,9 +590,13 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Whether damage has been found in a file since the store was opened. */
+  /** Whether a file is known to be damaged. */
   public boolean isDamaged() {
     return health.isDamaged();
+  }
+
+  @Nullable IOException loss() {
+    return health.loss();
   }
 
   /** False while the disk is full or failing, or damage keeps the store from appending. */

@@ -3,6 +3,8 @@ package io.hydrion.event.store;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.ScavengeReport;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.DiskHealth;
+import io.hydrion.event.segment.DiskReserve;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
@@ -12,10 +14,12 @@ import io.hydrion.event.segment.SegmentWriter;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * Removes records that can no longer be read from segments. Used by one thread at a time, while
@@ -43,6 +47,7 @@ final class Scavenger {
   private final EventSegments segments;
   private final EventReader reader;
   private final SegmentWriter writer;
+  private final DiskReserve reserve;
   private final Appender appender;
   private final EventStoreThreads threads;
   private final Clock clock;
@@ -53,12 +58,14 @@ final class Scavenger {
       EventSegments segments,
       EventReader reader,
       SegmentWriter writer,
+      DiskReserve reserve,
       Appender appender,
       EventStoreThreads threads,
       Clock clock) {
     this.segments = segments;
     this.reader = reader;
     this.writer = writer;
+    this.reserve = reserve;
     this.appender = appender;
     this.threads = threads;
     this.clock = clock;
@@ -96,20 +103,30 @@ final class Scavenger {
 
   /** Scavenges all segments, and deletes the files that failures have left. */
   void purge() throws IOException {
-    long end = appender.end();
-    if (countObsolete(segments.list().getLast(), end) > 0) {
-      appender.closeSegment();
-    }
     try {
-      ScavengeReport unused = scavenge();
+      ScavengeReport unused = scavenge(true);
     } finally {
       segments.disk().delete(segments.directory().resolve(SegmentRewrite.TEMPORARY));
+      segments.deleteReplaced();
     }
-    segments.deleteReplaced();
   }
 
-  /** Scavenges all segments except the active one. */
+  /** Scavenges all segments; the active one only if the disk is full. */
   ScavengeReport scavenge() throws IOException {
+    return scavenge(!segments.health().isWritable());
+  }
+
+  /** Does all that it can, and then fails if anything is left. */
+  private ScavengeReport scavenge(boolean includesActive) throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    try {
+      if (includesActive
+          && countObsolete(segments.list().getLast(), appender.end(), failures::add) > 0) {
+        appender.closeSegment();
+      }
+    } catch (IOException e) {
+      failures.add(e);
+    }
     long events = 0;
     long bytes = 0;
     int count = 0;
@@ -117,15 +134,28 @@ final class Scavenger {
     for (int i = 0; i < all.size() - 1; i++) {
       EventSegment old = all.get(i);
       long end = all.get(i + 1).first();
-      int superfluous = countObsolete(old, end);
-      if (superfluous > 0) {
-        long before = segments.disk().size(old.file());
-        EventSegment made = rewrite(old, end, record -> verdict(record, end));
-        bytes += before - segments.disk().size(made.file());
-        events += superfluous;
-        count++;
-        segments.replace(old, made);
+      try {
+        int superfluous = countObsolete(old, end, failures::add);
+        if (superfluous > 0) {
+          long before = segments.disk().size(old.file());
+          EventSegment made = rewrite(old, end, record -> verdict(record, end));
+          bytes += before - segments.disk().size(made.file());
+          events += superfluous;
+          count++;
+        }
+      } catch (IOException e) {
+        failures.add(e);
       }
+    }
+    if (!failures.isEmpty()) {
+      IOException first = failures.getFirst();
+      throw new IOException(
+          "%s. Not all could be removed; %d files were rewritten.%s"
+              .formatted(
+                  first.getMessage(),
+                  count,
+                  DiskHealth.isDamage(first) ? " " + DiskHealth.REMEDY : ""),
+          first);
     }
     return new ScavengeReport(events, bytes, count);
   }
@@ -150,33 +180,47 @@ final class Scavenger {
 
   /** Removes expired events, and nothing else, from the segments where it pays. */
   private void sweep() throws IOException {
-    List<EventSegment> all = reader.retentions.isUsed() ? segments.list() : List.of();
-    for (int i = 0; i < all.size() - 1 && !appender.isClosing(); i++) {
+    if (!reader.retentions.isUsed()) {
+      return;
+    }
+    List<EventSegment> all = segments.list();
+    for (int i = 0; i < all.size() && !appender.isClosing(); i++) {
       try {
-        sweep(all.get(i), all.get(i + 1).first());
+        sweep(all.get(i));
       } catch (LogDamageException e) {
         segments.health().readFailed(e); // the other segments can still be swept
       }
     }
   }
 
-  private void sweep(EventSegment old, long end) throws IOException {
+  private void sweep(EventSegment old) throws IOException {
+    boolean isActive = segments.after(old) == null;
+    if (isActive && segments.health().isWritable()) {
+      return;
+    }
     long least = segments.disk().size(old.file()) / SHARE;
     EventReader.Expiry expiry = reader.expiry();
-    if (eventBytes(old, end, record -> record.version() < expiry.first(record)) >= least) {
-      raiseFloors(old, end);
-      if (eventBytes(old, end, reader::isBelowFloor) >= least) {
-        segments.replace(
+    if (eventBytes(old, record -> record.version() < expiry.first(record)) >= least) {
+      raiseFloors(old, end(old), failure -> {}); // the next sweep tries again
+      if (eventBytes(old, reader::isBelowFloor) >= least) {
+        if (isActive) {
+          appender.closeSegment();
+        }
+        rewrite(
             old,
-            rewrite(
-                old,
-                end,
-                record ->
-                    record.kind() == EventRecord.Kind.EVENT && reader.isBelowFloor(record)
-                        ? Verdict.ERASED
-                        : Verdict.KEPT));
+            end(old),
+            record ->
+                record.kind() == EventRecord.Kind.EVENT && reader.isBelowFloor(record)
+                    ? Verdict.ERASED
+                    : Verdict.KEPT);
       }
     }
+  }
+
+  /** The position after a segment. */
+  private long end(EventSegment segment) {
+    long end = appender.end(); // first: the segment may be closed meanwhile
+    return segments.after(segment) instanceof EventSegment following ? following.first() : end;
   }
 
   /** Says something about a record. */
@@ -184,10 +228,9 @@ final class Scavenger {
     T of(EventRecord record) throws IOException;
   }
 
-  private long eventBytes(EventSegment segment, long end, Judge<Boolean> counts)
-      throws IOException {
+  private long eventBytes(EventSegment segment, Judge<Boolean> counts) throws IOException {
     long bytes = 0;
-    RecordCursor cursor = new RecordCursor(segments, end);
+    RecordCursor cursor = new RecordCursor(segments, end(segment));
     cursor.seek(segment.first());
     while (cursor.next()) {
       EventRecord record = cursor.record();
@@ -196,8 +239,13 @@ final class Scavenger {
     return bytes;
   }
 
-  /** Lets the log say that a segment's expired events are gone, if this store decides that. */
-  private void raiseFloors(EventSegment segment, long end) throws IOException {
+  /**
+   * Lets the log say that a segment's expired events are gone, if this store decides that.
+   *
+   * @param onFailure is told why some of them stay
+   */
+  private void raiseFloors(EventSegment segment, long end, Consumer<IOException> onFailure)
+      throws IOException {
     EventReader.Expiry expiry = reader.expiry();
     Map<Digest, AppendRequest> requests = new LinkedHashMap<>();
     RecordCursor cursor = new RecordCursor(segments, end);
@@ -209,7 +257,12 @@ final class Scavenger {
         if (record.kind() == EventRecord.Kind.EVENT
             && record.version() < expiry.first(record)
             && !reader.isBelowFloor(record)
-            && appender.serves(name)) {
+            && !reader.isDeleted(record)) {
+          if (appender.currentRefusal() instanceof AppendException refusal) {
+            throw refusal; // also on a cluster's replica, which serves no stream
+          } else if (!appender.serves(name)) {
+            continue; // a hidden copy
+          }
           requests.computeIfAbsent(
               reader.digest(name),
               stream ->
@@ -229,12 +282,17 @@ final class Scavenger {
         appender.applyRecords(List.copyOf(requests.values()));
       }
     } catch (AppendException e) {
-      // A replica waits for the floors of its primary, and a primary tries again next time.
+      String why =
+          e.reason() == AppendException.Reason.READ_ONLY
+              ? "run this on the primary first"
+              : e.getMessage();
+      onFailure.accept(new IOException("Expired events stay: " + why, e));
     }
   }
 
-  private int countObsolete(EventSegment segment, long end) throws IOException {
-    raiseFloors(segment, end);
+  private int countObsolete(EventSegment segment, long end, Consumer<IOException> onFailure)
+      throws IOException {
+    raiseFloors(segment, end, onFailure);
     int count = 0;
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(segment.first());
@@ -244,7 +302,15 @@ final class Scavenger {
     return count;
   }
 
+  /** Replaces a sealed segment by its next generation. */
   private EventSegment rewrite(EventSegment old, long end, Judge<Verdict> judge)
+      throws IOException {
+    EventSegment made = reserve.lendTo(() -> writeNext(old, end, judge));
+    segments.replace(old, made);
+    return made;
+  }
+
+  private EventSegment writeNext(EventSegment old, long end, Judge<Verdict> judge)
       throws IOException {
     SegmentRewrite rewrite = new SegmentRewrite(segments, old);
     try (rewrite) {
@@ -256,10 +322,10 @@ final class Scavenger {
           rewrite.add(cursor.record(), fate == Verdict.ERASED);
         }
       }
+      // The deletions must be durable before the events they made obsolete are removed.
+      writer.sync();
       rewrite.finish(end);
     }
-    // The deletions must be durable before the events they made obsolete are removed.
-    writer.sync();
     return rewrite.install();
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.event.store;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.StreamVersions;
 import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
@@ -31,7 +32,7 @@ public final class StoreReads {
 
   /** See {@link EventStore#read}. */
   public Held<List<Event>> read(Selection which, int most) throws IOException {
-    Held<Page> page = source(which, false).page(which, most);
+    Held<Page> page = source(new Start(which, 0), false).page(which, most);
     return new Held<>(page.value().events(), page.release());
   }
 
@@ -46,28 +47,44 @@ public final class StoreReads {
 
   /** See {@link EventStore#pages}. A page is reserved until {@code onNext} returns. */
   public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
-    return subscriber ->
-        store.feed(source(which, isLive), which, subscriber, EventFeed.pages(subscriber), isLive);
+    return pages(new Start(which, 0), isLive);
   }
+
+  /** As above, from where {@link #start} has said. */
+  public Flow.Publisher<List<Event>> pages(Start start, boolean isLive) {
+    return subscriber ->
+        store.feed(
+            source(start, isLive), start.which, subscriber, EventFeed.pages(subscriber), isLive);
+  }
+
+  /**
+   * Where a subscription begins.
+   *
+   * @param deletedBefore the version of its stream's last deletion, if that is no news; else 0
+   */
+  public record Start(Selection which, long deletedBefore) {}
 
   /**
    * Checks a subscription, and fixes where it begins; blocks.
    *
    * @param isNewOnly whether it begins after the events so far, as one to a cluster does from "$"
    */
-  public static Selection start(EventStore store, Selection which, boolean isNewOnly)
+  public static Start start(EventStore store, Selection which, boolean isNewOnly)
       throws IOException {
     String stream = which.stream();
     String from = which.clusterFrom();
     requireForward(which);
     if (from != null) {
       StreamRouter router = cluster(store);
-      return which.inCluster(
-          (from.equals("$") ? ClusterFeed.end(router) : Checkpoint.parse(from)).text());
+      Checkpoint first = from.equals("$") ? ClusterFeed.end(router) : Checkpoint.parse(from);
+      return new Start(which.inCluster(first.text()), 0);
+    } else if (!isNewOnly) {
+      return new Start(which, 0);
+    } else if (stream == null) {
+      return new Start(which.from(store.end()), 0);
     }
-    return isNewOnly
-        ? which.from(stream == null ? store.end() : store.versions(stream).next())
-        : which;
+    StreamVersions versions = store.versions(stream);
+    return new Start(which.from(versions.next()), versions.deletedBefore());
   }
 
   private static void requireForward(Selection which) {
@@ -84,7 +101,8 @@ public final class StoreReads {
     return router;
   }
 
-  EventFeed.Source source(Selection first, boolean isLive) {
+  EventFeed.Source source(Start start, boolean isLive) {
+    Selection first = start.which;
     String from = first.clusterFrom();
     if (isLive) {
       requireForward(first);
@@ -94,7 +112,7 @@ public final class StoreReads {
     if (from != null) {
       return new ClusterFeed(cluster(store), memory, reader, Checkpoint.parse(from));
     }
-    EventFeed.Source events = isLive ? liveSource(first.stream()) : source(first.stream());
+    EventFeed.Source events = isLive ? liveSource(start) : source(first.stream());
     return first.isFiltered()
         ? (which, most) -> withCheckpoint(events.page(which, most), which, most)
         : events;
@@ -113,14 +131,15 @@ public final class StoreReads {
   }
 
   /** Positions belong to one store, so a subscription from a position stays with this one. */
-  private EventFeed.Source liveSource(@Nullable String stream) {
+  private EventFeed.Source liveSource(Start start) {
+    String stream = start.which.stream();
     return stream == null
         ? (which, most) ->
             memory.read(
                 false,
                 reader,
                 limit -> store.reader.pageWithDeletions(which, most, limit, record -> true))
-        : new StreamDeletions(store, stream, source(stream));
+        : new StreamDeletions(store, stream, source(stream), start.deletedBefore);
   }
 
   private EventFeed.Source source(@Nullable String stream) {

@@ -80,6 +80,11 @@ public final class StoreReplication {
     return store.reader.records(from);
   }
 
+  /** Damage that is known to stop {@link #records}; null if there is none. */
+  public @Nullable IOException loss() {
+    return store.loss();
+  }
+
   /**
    * Appends records from the store that this one replicates, preserving their positions, versions
    * and times. Records that are already present are skipped. On return they are written but not

@@ -1,7 +1,9 @@
 package io.hydrion.event.store;
 
+import io.hydrion.event.AppendException;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
+import io.hydrion.event.StreamVersions;
 import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.util.Bytes;
@@ -10,7 +12,8 @@ import java.util.List;
 
 /**
  * Adds deletions to the pages of a subscription to one stream. The index has no record of them,
- * only the version at which the stream begins now. Used by one thread at a time.
+ * only the version at which the stream begins now. Fails if the subscriber is ahead of the stream.
+ * Used by one thread at a time.
  */
 final class StreamDeletions implements EventFeed.Source {
   private final EventStore store;
@@ -20,7 +23,8 @@ final class StreamDeletions implements EventFeed.Source {
   /** The version of the last deletion that the subscriber has got. */
   private long told;
 
-  StreamDeletions(EventStore store, String stream, EventFeed.Source events) {
+  StreamDeletions(EventStore store, String stream, EventFeed.Source events, long told) {
+    this.told = told;
     this.store = store;
     this.stream = stream;
     this.events = events;
@@ -31,7 +35,14 @@ final class StreamDeletions implements EventFeed.Source {
     Held<Page> held = events.page(which, most);
     try {
       // Asked second: the page may have skipped events because of a deletion.
-      long first = store.versions(stream).deletedBefore();
+      StreamVersions versions = store.versions(stream);
+      if (which.from() > versions.next()) {
+        throw new AppendException(
+            AppendException.Reason.WRONG_VERSION,
+            "the stream ends before version " + which.from() + ": events may have been lost",
+            versions.next());
+      }
+      long first = versions.deletedBefore();
       boolean isDue = first > told && first >= which.from();
       return isDue ? new Held<>(upToDeletion(which, held.value(), first), held.release()) : held;
     } catch (IOException | RuntimeException e) {

@@ -19,6 +19,7 @@ import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.EncryptionException;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -69,6 +70,7 @@ final class StreamRouter {
   private static final byte REFUSED = 1;
   private static final byte ELSEWHERE = 2;
   private static final byte TOO_LARGE = 3;
+  private static final byte DAMAGED = 4;
 
   private static final int ATTEMPTS_MAX = 250;
   private static final long RETRY_NANOS = 20_000_000;
@@ -294,6 +296,9 @@ final class StreamRouter {
     if (status == TOO_LARGE) {
       throw new ReadLimitException(answer.getLong());
     }
+    if (status == DAMAGED) {
+      throw new LogDamageException("", -1, text(answer));
+    }
     if (status == REFUSED) {
       long version = answer.getLong();
       String[] parts = text(answer).split(" ", 2);
@@ -336,6 +341,9 @@ final class StreamRouter {
     } catch (AppendException e) {
       byte[] text = Bytes.utf8(e.reason().name() + " " + e.getMessage());
       return message(REFUSED, 8 + text.length).putLong(e.currentVersion()).put(text).array();
+    } catch (LogDamageException | EncryptionException e) {
+      byte[] text = Bytes.utf8("On node " + peers.name() + ": " + e.getMessage());
+      return message(DAMAGED, text.length).put(text).array();
     }
   }
 
@@ -433,8 +441,6 @@ final class StreamRouter {
       ByteBuffer head = ByteBuffer.allocate(Mark.BYTES + Integer.BYTES + slots.length);
       step.mark().put(head);
       return answer(head.putInt(slots.length).put(slots).array(), step.page());
-    } catch (LogDamageException e) {
-      throw new AppendException(Reason.FAILED, e); // it is no use to ask again
     }
   }
 

@@ -24,6 +24,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -252,10 +253,16 @@ final class CommandPreconditions {
   /** Why a write is refused; PING, too, when changes cannot be persisted. */
   private @Nullable String writeError(Request request) {
     if (request.hasFlag(CommandFlags.WRITE)) {
-      return serverFlags.writeError();
+      String error = serverFlags.writeError();
+      return error != null && FREEING.contains(request.command().name())
+          ? serverFlags.freeingError()
+          : error;
     }
     return request.command().name().equals("ping") ? serverFlags.diskError() : null;
   }
+
+  /** They free a full disk, and need neither the append log nor a snapshot. */
+  private static final Set<String> FREEING = Set.of("event.delete", "event.retain");
 
   private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");
 

@@ -17,6 +17,7 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.client.EventClient;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.EventFiles;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -24,6 +25,7 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -74,6 +76,7 @@ class EventClientTest {
     private final BlockingQueue<String> heard = new LinkedBlockingQueue<>();
     private final long first;
     private Flow.Subscription subscription;
+    private Throwable error;
 
     Listener(long first) {
       this.first = first;
@@ -92,6 +95,7 @@ class EventClientTest {
 
     @Override
     public void onError(Throwable thrown) {
+      error = thrown;
       heard.add("failed");
     }
 
@@ -292,6 +296,24 @@ class EventClientTest {
     }
     assertThat(all.next()).isEqualTo("complete");
     assertThat(one.heard).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void subscription_failsWithTheReason_atDamageOrBeyondTheEnd(String scheme, @TempDir Path dir)
+      throws Exception {
+    try (HttpServerFixture http = new HttpServerFixture("dir", dir.toString());
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      client.append("a", event("victim"), 0).join();
+      EventFiles.damage(dir, "data of victim");
+      for (var each : Map.of(0, "are damaged", 2, "may have been lost").entrySet()) {
+        Listener listener = new Listener(1);
+        client.subscribe(Selection.stream("a", each.getKey())).subscribe(listener);
+        assertThat(listener.next()).isEqualTo("failed");
+        assertThat(listener.error).hasMessageContaining(each.getValue());
+      }
+      assertThat(http.get("/streams/a?backward=1")).startsWith("400 ");
+    }
   }
 
   private static Hydrion start(Path directory, int httpPort) {

@@ -90,6 +90,27 @@ class EventSubscriptionsTest {
   }
 
   @Test
+  void subscribe_fromTheEnd_getsNoEarlierDeletion() throws IOException {
+    append("a", "old");
+    writer.call("EVENT.DELETE", "a");
+    reader.send("EVENT.SUBSCRIBE", "a", "FROM", "$");
+    next();
+    append("a", "new");
+    assertThat(nextData()).isEqualTo("new");
+    writer.call("EVENT.DELETE", "a");
+    assertThat(next()).asString().contains("deleted");
+  }
+
+  @Test
+  void subscriber_thatIsAheadOfItsStream_isTold() throws IOException {
+    append("a", "0");
+    reader.send("EVENT.SUBSCRIBE", "a", "FROM", "2");
+    next();
+    assertThat(next()).asString().matches(".event.error, a, WRONGVERSION .*version is 1.");
+    assertThat(next()).isEqualTo(List.of("event.unsubscribe", "a", 0L));
+  }
+
+  @Test
   void subscribe_whileOthersAppend_hasNoGapAndNoDuplicate() throws Exception {
     int count = 3000;
     Thread appending =

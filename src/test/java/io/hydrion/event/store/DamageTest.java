@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.Retention;
 import io.hydrion.event.Selection;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.segment.DiskHealth;
@@ -83,7 +84,7 @@ class DamageTest {
       assertThatThrownBy(() -> test.read(Selection.all(0))).hasMessageEndingWith("position 3");
       assertThat(test.read(Selection.all(3))).hasSize(1 + later);
       assertThat(test.store.isDamaged()).isTrue();
-      assertThat(test.store.isWritable()).isEqualTo(hasIndex && later > 1);
+      assertThat(test.store.isWritable()).isEqualTo(hasIndex);
 
       assertThat(repair()).contains("Version 1 of the stream hit is lost");
       assertThat(read("hit")).containsExactly("0 hit/0 first", "3 hit/2 last");
@@ -108,6 +109,56 @@ class DamageTest {
     assertThat(test.disk.bytes(Path.of(FILE + ".damaged"))).isEqualTo(damaged);
     assertThat(read("b")).containsExactly("1 b/0 2");
     assertThat(test.append("a", "4").position()).isGreaterThan(2);
+  }
+
+  @Test
+  void damageThatTheIndexCovers_allowsAppends_alsoAfterACrash() throws IOException {
+    test.append("hit", "lost");
+    test.append("well", "0");
+    test.store.close();
+    test.open(SyncPolicy.everyWrite());
+    test.append("well", "1");
+    damage(Bytes.string(test.disk.bytes(FILE)).indexOf("data of lost"), 1);
+
+    for (int i = 2; i < 4; i++) {
+      test.kill(SyncPolicy.everyWrite());
+      assertThat(test.store.isDamaged()).isTrue();
+      assertThat(test.append("well", "" + i, i).position()).isEqualTo(i + 1);
+    }
+    assertThat(test.append("hit", "next", 1).version()).isOne();
+    repair();
+    assertThat(read("well")).hasSize(4);
+  }
+
+  @Test
+  void damageInAnOlderFile_sparesTheOthers_andIsReportedUntilItIsGone() throws IOException {
+    for (int i = 0; i < 90; i++) {
+      test.append("a", "e" + i);
+    }
+    test.done(test.store.delete("a", -1));
+    int at = Bytes.string(test.disk.bytes(FILE)).indexOf("data of e0");
+    damage(at, 1);
+
+    assertThatThrownBy(() -> test.done(test.store.purge()))
+        .hasMessageContainingAll("damaged", "check-log");
+    assertThat(test.disk.files())
+        .filteredOn(file -> Bytes.string(test.disk.bytes(file)).contains("data of"))
+        .containsExactly(FILE);
+    for (boolean isDamaged : List.of(true, false)) {
+      test.store.close();
+      test.open(SyncPolicy.everyWrite());
+      assertThat(test.store.isDamaged()).isEqualTo(isDamaged);
+      damage(at, 1); // as from a backup
+    }
+  }
+
+  @Test
+  void repair_warnsThatARetentionMayBeLost() throws IOException {
+    test.done(test.store.setRetention("kept", new Retention(1, 0)));
+    test.append("a", "1");
+    damage(Bytes.string(test.disk.bytes(FILE)).indexOf("kept"), 1);
+
+    assertThat(repair()).anyMatch(line -> line.contains("EVENT.RETAIN"));
   }
 
   @Test

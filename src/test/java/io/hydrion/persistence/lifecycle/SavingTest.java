@@ -178,6 +178,7 @@ class SavingTest {
       assertThat(info(client, "rdb_last_bgsave_status")).isEqualTo("err");
       assertThat(run(client, "SET", "a", "2")).startsWith("-MISCONF Redis is configured to save");
       assertThat(run(client, "PING")).startsWith("-MISCONF");
+      assertThat(run(client, "EVENT.DELETE", "none")).as("it makes room").startsWith("-NOSTREAM");
       assertThat(run(client, "GET", "a")).isEqualTo("1");
       assertThat(run(client, "SHUTDOWN")).startsWith("-ERR Errors trying to SHUTDOWN");
       assertThat(run(client, "GET", "a")).isEqualTo("1");
@@ -192,7 +193,7 @@ class SavingTest {
     }
     try (var files = Files.list(directory)) {
       assertThat(files.map(file -> file.getFileName().toString()))
-          .containsExactlyInAnyOrder("dump.rdb", "hydrion.lock");
+          .containsExactlyInAnyOrder("dump.rdb", "hydrion.lock", "events");
     }
   }
 
