@@ -312,6 +312,19 @@ class FullCacheTest {
   }
 
   @Test
+  void largeEvents_ofACacheThatFillsTheHeap_reachANewReplica() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru --enable-debug-command yes");
+    for (int i = 0; i < 3; i++) {
+      client.sendCommand(() -> Bytes.of("EVENT.APPEND"), Bytes.of("e"), value(i, 16 << 20));
+    }
+    write(300 * MB, 50_000);
+    try (Hydrion replica = startReplica()) {
+      awaitSameKeys(replica);
+      assertThat((List<?>) replica.client().call("EVENT.INFO", "e")).element(1).isEqualTo(3L);
+    }
+  }
+
+  @Test
   void replicaOfACache_thatCannotHoldTwoCopies_stillSyncs() throws IOException {
     start(true, "--maxmemory 160mb --maxmemory-policy allkeys-lru");
     write(150 * MB, 20_000);

@@ -54,6 +54,7 @@ class ClusterLargeAllocationsTest extends TwoNodes {
               first,
               """
               SET a @; GET a; MSET a @ b @ {a}@ 1; MGET a b {a}@; KEYS *; KEYS @; SCAN 0 MATCH @; RANDOMKEY
+              EVENT.APPEND d @; EVENT.READ d; EVENT.READALL
               SCAN 8192; DEL a b {a}@; PUBLISH c @; WATCH a; MULTI; SET a @; GET a; EXEC
               CLUSTER SETSLOT %1$d IMPORTING %2$s
               """

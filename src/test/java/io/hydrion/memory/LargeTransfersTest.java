@@ -61,7 +61,7 @@ class LargeTransfersTest extends StoreServers {
   void replicas_askTheHeap() throws IOException {
     Hydrion primary = start("primary", "repl-backlog-size 16mb");
     Hydrion replica = start("replica", "appendonly yes", "appendfsync no");
-    succeed(primary, VALUES);
+    succeed(primary, VALUES + "EVENT.APPEND e @");
     assertThatAllAsk(
         directory,
         () -> {
@@ -69,7 +69,7 @@ class LargeTransfersTest extends StoreServers {
           awaitSync(primary, replica);
           succeed(primary, "FLUSHALL\n" + VALUES + "PUBLISH c @; MULTI; SET m @; APPEND m @; EXEC");
           awaitSync(primary, replica);
-          succeed(primary, "CLIENT KILL TYPE replica; SET s @");
+          succeed(primary, "CLIENT KILL TYPE replica; SET s @; EVENT.APPEND e @");
           awaitTicking(
               () ->
                   String.valueOf(run(primary.client(), "INFO stats"))

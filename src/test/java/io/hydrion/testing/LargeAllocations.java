@@ -26,7 +26,7 @@ public final class LargeAllocations {
       Pattern.compile(
           "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve)|\\.Entry\\.copyKey"
               + " < .*\\.(Database\\.notifyEvent|StoreRules\\.keyOf)"
-              + "|^io\\.hydrion\\.(lua|event|table\\.expression\\.RegexCall)\\.");
+              + "|^io\\.hydrion\\.(lua|table\\.expression\\.RegexCall)\\.");
 
   private static final Pattern TEST = Pattern.compile("Test[.$]");
 

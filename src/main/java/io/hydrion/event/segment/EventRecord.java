@@ -305,7 +305,7 @@ public final class EventRecord {
 
   public byte[] data() {
     int from = metadataAt() + metadataLength();
-    return Bytes.copy(a, from, at + length - from);
+    return EventCopies.of(a, from, at + length - from);
   }
 
   public Event event() {

@@ -6,7 +6,6 @@ import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -249,7 +248,7 @@ public final class RecordCursor {
     int wanted = Math.max(n, readSize);
     readSize = Math.min(READ_MAX, 2 * readSize);
     if (wanted > buffer.length) {
-      buffer = Arrays.copyOf(buffer, wanted);
+      buffer = EventCopies.resized(buffer, wanted);
     }
     limit += segments.read(from, bufferAt + limit, buffer, limit, wanted - limit);
     return limit >= n;

@@ -34,7 +34,7 @@ public final class SegmentRewrite implements Closeable {
     if (record.size() > buffer.length - to) {
       out.write(buffer, 0, to);
       to = 0;
-      buffer = record.size() > buffer.length ? new byte[record.size()] : buffer;
+      buffer = record.size() > buffer.length ? EventCopies.resized(buffer, record.size()) : buffer;
     }
     made.offsets().add((int) (record.position() - made.first()), (int) out.size() + to);
     to = isErased ? record.putErased(buffer, to) : record.put(buffer, to);

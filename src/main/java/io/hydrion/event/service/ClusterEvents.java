@@ -209,7 +209,8 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     long end = new StoreReplication(store).awaitEnd();
     long next = from;
     while (next < end) {
-      StoreReplication.Records records = new StoreReplication(store).export(next, streams);
+      StoreReplication.Records records =
+          new StoreReplication(store).export(next, streams, events.readMemory());
       if (records.bytes().length > 0) {
         to.accept(records.bytes());
       }

@@ -5,6 +5,7 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.segment.DiskHealth;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
@@ -112,7 +113,15 @@ public final class EventReplication implements ReplicatedState {
     if (journal.hasReaders() && replication.link() == null && replication.replicas().takeEvents()) {
       int size = Long.BYTES + len;
       int digits = Bytes.decimalLength(size);
-      byte[] command = new byte[COMMAND.length + digits + 2 + size + 2];
+      byte[] command;
+      try {
+        command = EventCopies.newBytes(COMMAND.length + digits + 2 + size + 2);
+      } catch (AppendException e) {
+        LOG.warn("The heap has no room to pass events on. The replicas will ask for a full sync.");
+        told = end;
+        sendHeartbeat();
+        return;
+      }
       System.arraycopy(COMMAND, 0, command, 0, COMMAND.length);
       int at = Bytes.putDecimal(command, COMMAND.length, size);
       at = putLineEnd(command, at);
@@ -169,10 +178,11 @@ public final class EventReplication implements ReplicatedState {
     }
   }
 
-  private static void write(EventStore store, long first, AuxFields to) throws IOException {
+  private void write(EventStore store, long first, AuxFields to) throws IOException {
     long end = store.end();
     for (long from = first; from < end; ) {
-      StoreReplication.Records records = new StoreReplication(store).records(from);
+      StoreReplication.Records records =
+          new StoreReplication(store).records(from, events.readMemory());
       to.add(AUX_FIELD, records.bytes());
       from = records.bytes().length == 0 ? end : records.next();
     }

@@ -7,6 +7,7 @@ import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.DiskReserve;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Kind;
 import io.hydrion.event.segment.EventSegment;
@@ -18,7 +19,6 @@ import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -620,7 +620,7 @@ final class Appender {
     }
     int needed = to + request.size();
     if (needed > buffer.length) {
-      buffer = Arrays.copyOf(buffer, needed);
+      buffer = EventCopies.of(buffer, 0, needed);
     }
     boolean isOfSnapshots = request.kind.isOfSnapshots();
     AppendResult where =

@@ -7,6 +7,7 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.index.EventIndex;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
@@ -17,7 +18,6 @@ import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -360,10 +360,10 @@ final class EventReader {
   }
 
   /** Reads about 1 MiB of raw records, up to the end of an append; returns none at the end. */
-  StoreReplication.Records records(long from) throws IOException {
+  StoreReplication.Records records(long from, long bytesMax) throws IOException {
     return OpenFiles.read(
         () -> {
-          RecordCursor cursor = new RecordCursor(segments, end.getAsLong());
+          RecordCursor cursor = new RecordCursor(segments, end.getAsLong(), bytesMax);
           cursor.seek(from);
           byte[] bytes = new byte[PAGE_BYTES];
           int to = 0;
@@ -371,12 +371,17 @@ final class EventReader {
           while ((to < PAGE_BYTES || cursor.record().isContinued()) && cursor.next()) {
             EventRecord record = cursor.record();
             if (record.size() > bytes.length - to) {
-              bytes = Arrays.copyOf(bytes, to + record.size() + (record.isContinued() ? to : 0));
+              int length = to + record.size() + (record.isContinued() ? to : 0);
+              if (length - 2 * PAGE_BYTES > bytesMax) {
+                throw new ReadLimitException(length);
+              }
+              bytes = EventCopies.resized(bytes, length);
             }
             to = record.put(bytes, to);
             next = record.position() + 1;
           }
-          return new StoreReplication.Records(Arrays.copyOf(bytes, to), next);
+          return new StoreReplication.Records(
+              to == bytes.length ? bytes : EventCopies.resized(bytes, to), next);
         });
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.event.store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.util.FairQueue;
 import java.io.IOException;
@@ -176,7 +177,7 @@ public final class ReadMemory {
         };
     try {
       if (isLarge && !makeRoom.test(reserved)) {
-        throw new AppendException(Reason.BUSY, "no memory for events of this size", -1);
+        throw EventCopies.noRoom();
       }
       return new Held<>(read.run(limit), release);
     } catch (IOException | RuntimeException | Error e) {

@@ -5,9 +5,9 @@ import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -77,7 +77,18 @@ public final class StoreReplication {
    * EventStore#read}.
    */
   public Records records(long from) throws IOException {
-    return store.reader.records(from);
+    return records(from, ReadMemory.UNLIMITED);
+  }
+
+  /** As above, once room has been made for large events. */
+  public Records records(long from, ReadMemory memory) throws IOException {
+    try (ReadMemory.Held<Records> held =
+        memory.read(
+            false, ReadMemory.Reader.INTERNAL, limit -> store.reader.records(from, limit))) {
+      return held.value();
+    } catch (AppendException e) {
+      throw new IOException(e.getMessage(), e);
+    }
   }
 
   /** Damage that is known to stop {@link #records}; null if there is none. */
@@ -176,7 +187,10 @@ public final class StoreReplication {
     @Nullable EventRecord atOrAfter(long position) throws IOException {
       while (true) {
         if (at == batch.length) {
-          batch = position < store.end() ? store.reader.records(position).bytes() : Bytes.EMPTY;
+          batch =
+              position < store.end()
+                  ? new StoreReplication(store).records(position).bytes()
+                  : Bytes.EMPTY;
           at = 0;
           if (batch.length == 0) {
             return null;
@@ -229,21 +243,26 @@ public final class StoreReplication {
    * As {@link #records}, but keeps only those of some streams: no outdated snapshots or retentions,
    * and nothing from before a {@link #reset}.
    */
-  public Records export(long from, Predicate<byte[]> streams) throws IOException {
-    Records all = records(from);
-    ByteArrayOutputStream kept = new ByteArrayOutputStream();
+  public Records export(long from, Predicate<byte[]> streams, ReadMemory memory)
+      throws IOException {
+    Records all = records(from, memory);
+    int kept = 0;
     EventRecord record = new EventRecord();
-    for (int at = 0; at < all.bytes.length; at += record.size()) {
+    for (int at = 0, size; at < all.bytes.length; at += size) {
       record.read(all.bytes, at, all.bytes.length);
+      size = record.size();
       if (!store.reader.isReset(record)
           && streams.test(record.streamBytes())
           && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))
           && (record.kind() != EventRecord.Kind.RETENTION
               || store.reader.isLastRetention(record))) {
-        kept.write(all.bytes, at, record.size());
+        System.arraycopy(all.bytes, at, all.bytes, kept, size);
+        kept += size;
       }
     }
-    return new Records(kept.toByteArray(), all.next);
+    return kept == all.bytes.length
+        ? all
+        : new Records(EventCopies.resized(all.bytes, kept), all.next);
   }
 
   /**

@@ -9,6 +9,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Content;
 import io.hydrion.event.segment.EventRecord.Kind;
@@ -119,7 +120,8 @@ final class StreamRouter {
   private void forward(AppendRequest request) {
     try {
       List<AppendRequest> parts = request.parts();
-      byte[] question = new byte[1 + parts.stream().mapToInt(AppendRequest::size).sum()];
+      byte[] question =
+          EventCopies.newBytes(1 + parts.stream().mapToInt(AppendRequest::size).sum());
       boolean isPlain = parts.size() == 1 && request.content.metadata().length == 0;
       question[0] = isPlain ? APPEND : APPEND_EXTENDED;
       int at = 1;
@@ -474,7 +476,7 @@ final class StreamRouter {
   // ---- encoding
 
   private static ByteBuffer message(byte first, int more) {
-    return ByteBuffer.allocate(1 + more).put(first);
+    return ByteBuffer.wrap(EventCopies.newBytes(1 + more)).put(first);
   }
 
   private static ByteBuffer question(
@@ -528,7 +530,7 @@ final class StreamRouter {
   }
 
   private static byte[] rest(ByteBuffer in) {
-    byte[] bytes = new byte[in.remaining()];
+    byte[] bytes = EventCopies.newBytes(in.remaining());
     in.get(bytes);
     return bytes;
   }
@@ -545,7 +547,7 @@ final class StreamRouter {
             Bytes.utf8(event.type()),
             Bytes.utf8(event.metadata()),
             event.data());
-    byte[] bytes = new byte[content.size()];
+    byte[] bytes = EventCopies.newBytes(content.size());
     Kind kind =
         event.isTruncation() ? Kind.RETENTION : event.isDeletion() ? Kind.DELETION : Kind.EVENT;
     AppendResult where = new AppendResult(event.position(), event.version(), false);

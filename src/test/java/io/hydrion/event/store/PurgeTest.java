@@ -23,7 +23,7 @@ class PurgeTest {
 
   private static byte[] export(TestStore from, String stream) throws IOException {
     return new StoreReplication(from.store)
-        .export(0, name -> Bytes.string(name).equals(stream))
+        .export(0, name -> Bytes.string(name).equals(stream), ReadMemory.UNLIMITED)
         .bytes();
   }
 

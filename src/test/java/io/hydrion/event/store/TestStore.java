@@ -108,7 +108,7 @@ final class TestStore {
     new StoreReplication(owner.store)
         .adopt(
             new StoreReplication(store)
-                .export(0, name -> Bytes.string(name).equals(stream))
+                .export(0, name -> Bytes.string(name).equals(stream), ReadMemory.UNLIMITED)
                 .bytes());
   }
 

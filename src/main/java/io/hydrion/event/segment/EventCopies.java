@@ -1,0 +1,50 @@
+package io.hydrion.event.segment;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.memory.Heap;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.Arrays;
+
+/** Copies of events, which may be too large for what is left of the heap (decision 161). */
+public final class EventCopies {
+  /** The heap's margin covers these. */
+  private static final int UNCHECKED_MAX = 1 << 20;
+
+  private EventCopies() {}
+
+  /**
+   * A copy of a range, which may reach beyond the source.
+   *
+   * @throws AppendException when the heap has no room for it
+   */
+  public static byte[] of(byte[] a, int off, int len) {
+    byte[] copy =
+        len <= UNCHECKED_MAX
+            ? Arrays.copyOfRange(a, off, off + len)
+            : Heap.tryAllocate(len, true, () -> Arrays.copyOfRange(a, off, off + len));
+    if (copy == null) {
+      throw noRoom();
+    }
+    return copy;
+  }
+
+  /** As {@link #of}, for zeroes. */
+  public static byte[] newBytes(int length) {
+    return of(Bytes.EMPTY, 0, length);
+  }
+
+  /** As {@link #of}, for those who read and write files. */
+  public static byte[] resized(byte[] a, int length) throws IOException {
+    try {
+      return of(a, 0, length);
+    } catch (AppendException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  public static AppendException noRoom() {
+    return new AppendException(
+        AppendException.Reason.BUSY, "no memory for events of this size", -1);
+  }
+}
