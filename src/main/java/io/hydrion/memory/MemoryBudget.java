@@ -232,12 +232,14 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   public boolean isWithinLimit() {
-    return (storeBytes() < slabsSafe && !slabs.isStarved()) || charged() <= limit();
+    return (storeBytes() + slabs.loadBytes() < slabsSafe && !slabs.isStarved())
+        || charged() <= limit();
   }
 
   /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */
   public long heapExcess() {
-    if (storeBytes() + bytes(Part.DATABASES) < capacity / 10 * 9 && !slabs.isStarved()) {
+    if (storeBytes() + bytes(Part.DATABASES) + slabs.loadBytes() < capacity / 10 * 9
+        && !slabs.isStarved()) {
       return 0;
     }
     return Math.max(0, charged() - heapLimit());
@@ -248,7 +250,10 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   private long heapLimit() {
-    long most = Math.max(0, capacity - bytes(Part.DATABASES));
+    // The longest element must fit twice while it is loaded. Half of the spare tenth serves for
+    // that.
+    long forLoading = Math.max(0, slabs.loadBytes() - capacity / 18);
+    long most = Math.max(0, capacity - bytes(Part.DATABASES) - forLoading);
     return slabs.isStarved()
         ? Math.min(most, (slabs.reservedBytes() + slabs.objectBytes()) / 10 * 9)
         : most;

@@ -68,6 +68,10 @@ public final class SlabAllocator {
 
     int usedBytes;
     int idleTicks;
+
+    /** See {@link Span#needsToLoad}. */
+    long loadBytes;
+
     volatile boolean isEvacuating;
 
     Slab(SlabAllocator allocator, byte[] array, long id, boolean isDedicated) {
@@ -95,6 +99,7 @@ public final class SlabAllocator {
   private long spanBytes;
   private volatile long reservedBytes;
   private volatile long activeBytes;
+  private volatile long loadBytes;
   private final AtomicLong objectBytes = new AtomicLong();
   private volatile boolean isStarved;
   private volatile boolean isLoading;
@@ -159,6 +164,16 @@ public final class SlabAllocator {
 
   public void addObjectBytes(long delta) {
     objectBytes.addAndGet(delta);
+  }
+
+  /** The most that any span {@linkplain Span#needsToLoad needs to be loaded}. */
+  public long loadBytes() {
+    return loadBytes;
+  }
+
+  synchronized void setLoadBytes(Slab slab, long bytes) {
+    slab.loadBytes = bytes;
+    loadBytes = slabs.stream().mapToLong(each -> each.loadBytes).max().orElse(0);
   }
 
   /** Bytes of the spans in use. */
@@ -331,6 +346,9 @@ public final class SlabAllocator {
       if (slab.isEvacuating) {
         slab.isEvacuating = false;
         evacuating.remove(slab);
+      }
+      if (slab.loadBytes > 0) {
+        setLoadBytes(slab, 0);
       }
       slab.idleTicks = 0;
       empty.add(slab);

@@ -42,6 +42,17 @@ public final class Span {
   /** Copies all bytes to the start of a span that is at least as long. */
   public void copyTo(Span target) {
     System.arraycopy(array(), offset, target.array(), target.offset, length);
+    target.needsToLoad(slab.loadBytes);
+  }
+
+  /**
+   * Records that loading the content from a snapshot takes this many bytes besides the span. That
+   * counts only for a span that has a slab to itself: the heap's margin covers the others.
+   */
+  public void needsToLoad(long bytes) {
+    if (bytes > 0 && slab.isDedicated) {
+      slab.allocator.setLoadBytes(slab, bytes);
+    }
   }
 
   /** Adds a reference, and returns this span. */

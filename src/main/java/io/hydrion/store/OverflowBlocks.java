@@ -124,6 +124,7 @@ public final class OverflowBlocks {
    */
   public int allocate(int bytes) {
     int address = arena.allocate(bytes);
+    arena.setBuffered(address, bytes);
     if (!isOwn()) {
       putInt(BYTES, getInt(BYTES) + Arena.blockBytes(bytes));
     }

@@ -575,6 +575,7 @@ public final class Partition {
   /** Allocates a block for a record of an entry's key, and notes its expiries. */
   private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
     int address = arena.allocate(bytes);
+    arena.setBuffered(address, 2L * entry.keyLength);
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
     }

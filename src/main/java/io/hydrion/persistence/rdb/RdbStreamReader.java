@@ -1,6 +1,6 @@
 package io.hydrion.persistence.rdb;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.rdb.encoding.Listpack;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
@@ -53,7 +53,9 @@ final class RdbStreamReader {
       long seq = Long.reverseBytes(Bytes.getLong(name.bytes(), name.offset() + 8));
       in.string(s);
       try {
+        words.begin(s.bytes());
         node(new Listpack(s), ms, seq);
+        words.begin(Bytes.EMPTY); // the node may be long
       } catch (RdbFormatException e) {
         throw new RdbFormatException("Stream listpack integrity check failed: " + e.reason());
       }
@@ -118,7 +120,6 @@ final class RdbStreamReader {
   private void node(Listpack pack, long ms, long seq) {
     long valid = number(pack);
     long deleted = number(pack);
-    words.clear();
     long common = number(pack);
     addWords(pack, common);
     if (number(pack) != 0 || valid < 0 || deleted < 0) {
@@ -293,16 +294,22 @@ final class RdbStreamReader {
     throw corrupt();
   }
 
-  /** The strings of an entry, concatenated in an array; the fields of a node come first. */
+  /**
+   * The strings of an entry; the fields of a node come first. They stay in the node's array until a
+   * number needs room for its digits.
+   */
   private static final class Words implements ByteRanges {
-    private byte[] bytes = new byte[256];
-    private int used;
     private final IntArrayList offsets = new IntArrayList();
+    private final IntArrayList lengths = new IntArrayList();
+    private byte[] node = Bytes.EMPTY;
+    private byte[] copies = new byte[256];
+    private boolean isCopied;
     private int first;
 
-    void clear() {
-      used = 0;
-      offsets.clear();
+    void begin(byte[] ofNode) {
+      node = ofNode;
+      isCopied = false;
+      cutTo(0);
     }
 
     int size() {
@@ -310,36 +317,44 @@ final class RdbStreamReader {
     }
 
     void cutTo(int words) {
-      if (words < offsets.size()) {
-        used = offsets.getInt(words);
-        offsets.size(words);
-      }
+      offsets.size(words);
+      lengths.size(words);
     }
 
     void add(RdbString s) {
+      if (!isCopied && s.bytes() != node) {
+        isCopied = true;
+        for (int i = 0; i < size(); i++) {
+          offsets.set(i, copy(i, node, offsets.getInt(i), lengths.getInt(i)));
+        }
+      }
       add(s.bytes(), s.offset(), s.length());
     }
 
     void repeat(int word) {
-      int end = word + 1 < offsets.size() ? offsets.getInt(word + 1) : used;
-      int from = offsets.getInt(word);
-      add(bytes, from, end - from);
+      add(bytes(), offsets.getInt(word), lengths.getInt(word));
     }
 
     private void add(byte[] a, int off, int len) {
-      byte[] source = a;
-      if (len > bytes.length - used) {
-        long wanted = Math.max(2L * bytes.length, (long) used + len);
-        byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
+      offsets.add(isCopied ? copy(size(), a, off, len) : off);
+      lengths.add(len);
+    }
+
+    /** Copies a word behind its predecessor, and returns its offset. */
+    private int copy(int word, byte[] a, int off, int len) {
+      int used = word == 0 ? 0 : offsets.getInt(word - 1) + lengths.getInt(word - 1);
+      if (len > copies.length - used) {
+        long wanted = (long) used + len + used / 4 + 256;
+        byte[] larger =
+            wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
         if (larger == null) {
           throw new StoreFullException("no room on the heap for a stream entry");
         }
-        System.arraycopy(bytes, 0, larger, 0, used);
-        bytes = larger;
+        System.arraycopy(copies, 0, larger, 0, used);
+        copies = larger;
       }
-      System.arraycopy(source, off, bytes, used, len);
-      offsets.add(used);
-      used += len;
+      System.arraycopy(a, off, copies, used, len);
+      return used;
     }
 
     /** Numbers the ranges from a given string on. */
@@ -349,7 +364,7 @@ final class RdbStreamReader {
 
     @Override
     public byte[] bytes() {
-      return bytes;
+      return isCopied ? copies : node;
     }
 
     @Override
@@ -359,8 +374,7 @@ final class RdbStreamReader {
 
     @Override
     public int length(int i) {
-      int next = first + i + 1;
-      return (next < offsets.size() ? offsets.getInt(next) : used) - offset(i);
+      return lengths.getInt(first + i);
     }
   }
 }

@@ -17,6 +17,10 @@ final class RdbStreamWriter {
   private static final int SAME_FIELDS = 2;
   private static final int NODE_ENTRIES = 100;
   private static final int NODE_BYTES = 4096;
+
+  /** A longer entry gets a node of its own, which is not built in memory. */
+  private static final int PACKED_ENTRY_MAX = 128 * 1024;
+
   private static final int ID_BYTES = 16;
   private static final int NODES_KEPT_BYTES = 256 * 1024;
 
@@ -121,9 +125,19 @@ final class RdbStreamWriter {
     at.seek(0, 0, -1, -1, false);
     nodeEntries = 0;
     while (at.next()) {
-      if (nodeEntries > 0 && (nodeEntries == NODE_ENTRIES || pack.size() >= NODE_BYTES)) {
+      boolean isLong = isLong(at);
+      if (nodeEntries > 0 && (isLong || nodeEntries == NODE_ENTRIES || pack.size() >= NODE_BYTES)) {
         endNode(nodes);
         count++;
+      }
+      if (isLong) {
+        isWhole = false;
+        if (nodes == out) {
+          nodeId(out, at.ms(), at.seq());
+          ListpackWriter.writeThrough(out, node -> longNode(at, node));
+        }
+        count++;
+        continue;
       }
       if (nodeEntries == 0) {
         beginNode(at);
@@ -135,6 +149,38 @@ final class RdbStreamWriter {
       count++;
     }
     return count;
+  }
+
+  private static boolean isLong(StreamCursor at) {
+    long bytes = 4L * at.openFields();
+    while (bytes <= PACKED_ENTRY_MAX && at.nextField()) {
+      bytes += (long) at.fieldLength() + at.valueLength();
+    }
+    return bytes > PACKED_ENTRY_MAX;
+  }
+
+  private static void longNode(StreamCursor at, ListpackWriter node) {
+    node.number(1);
+    node.number(0);
+    node.number(at.openFields());
+    while (at.nextField()) {
+      node.string(at.bytes(), at.fieldOffset(), at.fieldLength());
+    }
+    node.number(0);
+    node.number(SAME_FIELDS);
+    node.number(0);
+    node.number(0);
+    int fields = at.openFields();
+    while (at.nextField()) {
+      node.string(at.bytes(), at.valueOffset(), at.valueLength());
+    }
+    node.number(fields + 3L);
+  }
+
+  private static void nodeId(RdbOutput nodes, long ms, long seq) {
+    nodes.length(ID_BYTES);
+    nodes.int64(Long.reverseBytes(ms));
+    nodes.int64(Long.reverseBytes(seq));
   }
 
   private void beginNode(StreamCursor at) {
@@ -197,9 +243,7 @@ final class RdbStreamWriter {
       return;
     }
     pack.patch(countAt, entries);
-    nodes.length(ID_BYTES);
-    nodes.int64(Long.reverseBytes(nodeMs));
-    nodes.int64(Long.reverseBytes(nodeSeq));
+    nodeId(nodes, nodeMs, nodeSeq);
     pack.writeTo(nodes);
   }
 

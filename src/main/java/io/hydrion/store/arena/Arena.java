@@ -187,6 +187,13 @@ public final class Arena {
     return address;
   }
 
+  /** Records how many bytes of a block pass through a buffer when it is loaded from a snapshot. */
+  public void setBuffered(int address, long bytes) {
+    if (bytes > SlabAllocator.SMALL_MAX) {
+      chunkOf(address).span.needsToLoad(bytes + bytes / 4); // the buffer grows in steps
+    }
+  }
+
   /** Frees a block that was allocated for this many bytes. Its content is lost at once. */
   public void free(int address, int bytes) {
     if (address == bookmark) {

@@ -29,9 +29,12 @@ public final class ByteReader {
     byte[] bytes = Bytes.EMPTY;
     while (bytes.length < n) {
       int read = bytes.length;
-      long more =
-          n - read <= STEP_MIN ? STEP_MIN : Math.max(in.available(), Math.max(read, STEP_MIN));
-      bytes = MemoryTracker.copy(bytes, 0, (int) Math.min(n, read + more));
+      long trusted = Math.max(4L * Math.max(read, STEP_MIN), (long) read + in.available());
+      long length = n;
+      while (length > trusted) { // so that the last step is from a quarter
+        length = (length + 3) / 4;
+      }
+      bytes = MemoryTracker.copy(bytes, 0, (int) length);
       if (in.readNBytes(bytes, read, bytes.length - read) < bytes.length - read) {
         throw TableException.format("the data end too early");
       }

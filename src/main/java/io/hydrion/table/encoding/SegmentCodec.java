@@ -7,8 +7,15 @@ import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Utf8;
+import io.hydrion.table.data.Vector;
+import io.hydrion.util.SeededHash;
+import it.unimi.dsi.fastutil.ints.Int2IntMap;
+import it.unimi.dsi.fastutil.ints.Int2IntOpenCustomHashMap;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.ints.IntHash;
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Writes encoded segments unchanged, and validates all their arrays on reading, so any segment that
@@ -30,7 +37,15 @@ public final class SegmentCodec {
 
   /** Writes a segment, encoding it first if necessary. */
   public static void write(Segment segment, ByteWriter out) throws IOException {
+    write(segment, false, out);
+  }
+
+  /** As above, with the choice of {@link Segment#encoded}. */
+  public static void write(Segment segment, boolean needsDictionary, ByteWriter out)
+      throws IOException {
     switch (segment) {
+      case OpenSegment open when open.values().type().storage() == Type.Storage.BYTES ->
+          writeStrings(open.values(), needsDictionary, out);
       case OpenSegment open -> write(Segment.encode(open.values()), out);
       case LongSegment longs -> {
         write(longs.nulls(), out);
@@ -59,6 +74,62 @@ public final class SegmentCodec {
         out.write(pool.bytes(), 0, pool.offsets()[pool.size()]);
       }
     }
+  }
+
+  /** Writes strings as a {@link StringSegment} would hold them, but without copying any. */
+  private static void writeStrings(Vector values, boolean needsDictionary, ByteWriter out)
+      throws IOException {
+    int n = values.size();
+    StringPool pool = values.pool();
+    Int2IntMap codeOf = new Int2IntOpenCustomHashMap(byContent(pool));
+    IntArrayList entries = new IntArrayList();
+    long[] codes = new long[n];
+    for (int row = 0, code = 0; row < n; row++) {
+      if (!values.isNull(row)) {
+        code = codeOf.computeIfAbsent(values.entry(row), (int entry) -> entries.size());
+        if (code == entries.size()) {
+          entries.add(values.entry(row));
+        }
+      }
+      codes[row] = code;
+    }
+    write(NullBits.of(values), out);
+    if (n > 0 && (needsDictionary || entries.size() <= StringSegment.dictionaryMax(n))) {
+      write(Longs.encode(codes, n), out);
+    } else {
+      out.write(NONE);
+      entries.clear();
+      for (int row = 0; row < n; row++) {
+        entries.add(values.isNull(row) ? -1 : values.entry(row));
+      }
+    }
+    int[] offsets = new int[entries.size() + 1];
+    for (int i = 0; i < entries.size(); i++) {
+      int entry = entries.getInt(i);
+      offsets[i + 1] = Math.addExact(offsets[i], entry < 0 ? 0 : pool.length(entry));
+    }
+    out.write(entries.size());
+    out.write(offsets, offsets.length);
+    for (int i = 0; i < entries.size(); i++) {
+      if (offsets[i + 1] > offsets[i]) {
+        out.write(pool.bytes(), pool.start(entries.getInt(i)), offsets[i + 1] - offsets[i]);
+      }
+    }
+  }
+
+  private static IntHash.Strategy byContent(StringPool pool) {
+    long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
+    return new IntHash.Strategy() {
+      @Override
+      public int hashCode(int entry) {
+        return (int) pool.hash(entry, seed);
+      }
+
+      @Override
+      public boolean equals(int entry, int other) {
+        return entry == other || pool.equal(entry, pool, other);
+      }
+    };
   }
 
   private static void write(long[] nulls, ByteWriter out) throws IOException {

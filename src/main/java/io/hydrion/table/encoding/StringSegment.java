@@ -27,11 +27,15 @@ record StringSegment(
   static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
     int n = from.size();
     long[] codes = new long[n];
-    // Unless it is required, a dictionary must save at least half of the strings.
-    StringPool dictionary = dictionary(from, nulls, needsDictionary ? n : n / 2 + 1, codes);
+    StringPool dictionary = dictionary(from, nulls, needsDictionary ? n : dictionaryMax(n), codes);
     return dictionary == null
         ? of(from.type(), exact(from).trimmed(), NO_CODES, nulls, n)
         : of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+  }
+
+  /** Unless it is required, a dictionary must save at least half of the strings. */
+  static int dictionaryMax(int rows) {
+    return rows / 2 + 1;
   }
 
   /** The distinct strings, with each row's code; null if there are too many. */

@@ -87,7 +87,7 @@ public final class TableCodec {
       out.write(at < 0 ? 0 : 1);
       if (at >= 0) {
         Segment values = withoutDeleted(group, at, column.typeIn(group.version()));
-        SegmentCodec.write(values.encoded(column.hasDictionary()), out);
+        SegmentCodec.write(values, column.hasDictionary(), out);
       }
     }
   }

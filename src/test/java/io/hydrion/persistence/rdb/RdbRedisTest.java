@@ -94,6 +94,9 @@ class RdbRedisTest {
       }
       redis.call("SET", "large", "abc".repeat(100_000));
       redis.call("RPUSH", "largeElements", "q".repeat(10_000), word(), "r".repeat(70_000));
+      for (String text : List.of("a", "b".repeat(200_000), "c".repeat(140_000), "d")) {
+        redis.call("XADD", "longEntries", "*", "1", "-70000", "f", text, text, "5");
+      }
       redis.call("XGROUP", "CREATE", "emptyStream", "g", "$", "MKSTREAM");
       redis.call("XADD", "gone", "5-5", "a", "b");
       redis.call("XDEL", "gone", "5-5");

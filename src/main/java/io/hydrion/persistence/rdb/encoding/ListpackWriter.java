@@ -1,13 +1,41 @@
 package io.hydrion.persistence.rdb.encoding;
 
 import io.hydrion.util.Bytes;
+import java.util.function.Consumer;
 
 /** Writes a {@link Listpack}, element by element. */
 public final class ListpackWriter {
   private static final int MANY = 0xffff;
 
-  private final RdbOutput out = new RdbOutput(false);
+  /** The header and the end marker. */
+  private static final int FRAME = 7;
+
+  private final RdbOutput out;
   private int elements;
+
+  public ListpackWriter() {
+    this(new RdbOutput(false));
+  }
+
+  private ListpackWriter(RdbOutput out) {
+    this.out = out;
+  }
+
+  /**
+   * Writes a listpack as a string without building it in memory.
+   *
+   * @param content adds the elements; it is called twice, first to measure them
+   */
+  public static void writeThrough(RdbOutput to, Consumer<ListpackWriter> content) {
+    ListpackWriter measured = new ListpackWriter(new RdbOutput(false, 4096, (a, length) -> {}));
+    content.accept(measured);
+    long bytes = FRAME + measured.out.position();
+    to.length(bytes);
+    to.int32((int) bytes);
+    to.int16(Math.min(measured.elements, MANY));
+    content.accept(new ListpackWriter(to));
+    to.u8(0xff);
+  }
 
   public void begin() {
     out.clear();
@@ -22,7 +50,7 @@ public final class ListpackWriter {
   }
 
   public void number(long n) {
-    int from = out.size();
+    long from = out.position();
     if (n >= 0 && n < 1 << 7) {
       out.u8((int) n);
     } else if (n == (short) n) {
@@ -35,15 +63,20 @@ public final class ListpackWriter {
       out.u8(0xf4);
       out.int64(n);
     }
-    end(out.size() - from);
+    end((int) (out.position() - from));
   }
 
   public void text(byte[] a, int off, int len) {
     if (len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, len)) {
       number(Bytes.parseLong(a, off, len));
-      return;
+    } else {
+      string(a, off, len);
     }
-    int from = out.size();
+  }
+
+  /** As {@link #text}, but a number stays a string, which a reader can use in place. */
+  public void string(byte[] a, int off, int len) {
+    long from = out.position();
     if (len < 1 << 6) {
       out.u8(0x80 | len);
     } else if (len < 1 << 12) {
@@ -54,7 +87,7 @@ public final class ListpackWriter {
       out.int32(len);
     }
     out.bytes(a, off, len);
-    end(out.size() - from);
+    end((int) (out.position() - from));
   }
 
   /** Writes an element's trailing length. */

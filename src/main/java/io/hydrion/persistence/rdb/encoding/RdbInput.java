@@ -9,6 +9,8 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +60,9 @@ public final class RdbInput {
   private int summed;
   private final RdbString[] held = new RdbString[HELD_MAX];
   private int holds;
+
+  /** Strings that refer to long arrays, which they must not keep alive when the next is read. */
+  private final List<RdbString> lent = new ArrayList<>();
 
   /** Receives the number of fetched bytes. */
   private @Nullable Progress progress;
@@ -200,6 +205,9 @@ public final class RdbInput {
       RdbString s = held[i];
       if (s.bytes() == source) {
         s.set(a, s.offset() - from, s.length());
+        if (a.length > window && !lent.contains(s)) {
+          lent.add(s);
+        }
       }
     }
     dropped += from;
@@ -305,6 +313,28 @@ public final class RdbInput {
    * @return false when the string has gone there, and not into {@code s}
    */
   public boolean string(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
+    if (!lent.isEmpty()) {
+      lent.removeIf(this::takeBack);
+    }
+    boolean isRead = read(s, place);
+    if (file != null && s.bytes().length > window) {
+      lent.add(s);
+    }
+    return isRead;
+  }
+
+  /** Empties a string, unless it is held. */
+  private boolean takeBack(RdbString s) {
+    for (int i = 0; i < holds; i++) {
+      if (held[i] == s) {
+        return false;
+      }
+    }
+    s.set(Bytes.EMPTY, 0, 0);
+    return true;
+  }
+
+  private boolean read(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
     long n = lengthOrEncoding();
     if (!isEncoded) {
       ByteBuffer to = placeFor(n, n, place);
@@ -355,16 +385,9 @@ public final class RdbInput {
     }
     ByteBuffer to = placeFor(n, expanded, place);
     if (to != null) {
-      for (long left = n; left > 0; ) {
-        int piece = (int) Math.min(left, PIECE);
-        int from = skip(piece);
-        int rest = Lzf.expand(a, from, piece, to, piece == left);
-        at -= rest;
-        left -= piece - rest;
-      }
+      expandInPieces(n, to);
       return false;
     }
-    int from = skip(n);
     byte[] out = s.room((int) expanded);
     if (out == null) {
       out = BufferPool.tryAllocate((int) expanded);
@@ -372,8 +395,23 @@ public final class RdbInput {
     if (out == null) {
       throw new StoreFullException(expanded);
     }
-    Lzf.expand(a, from, (int) n, out, (int) expanded);
+    if (n > PIECE && holds == 0) { // a held string would keep all pieces in the window
+      expandInPieces(n, ByteBuffer.wrap(out, 0, (int) expanded).slice());
+    } else {
+      int from = skip(n);
+      Lzf.expand(a, from, (int) n, out, (int) expanded);
+    }
     s.set(out, 0, (int) expanded);
     return true;
+  }
+
+  private void expandInPieces(long n, ByteBuffer to) {
+    for (long left = n; left > 0; ) {
+      int piece = (int) Math.min(left, PIECE);
+      int from = skip(piece);
+      int rest = Lzf.expand(a, from, piece, to, piece == left);
+      at -= rest;
+      left -= piece - rest;
+    }
   }
 }

@@ -33,6 +33,7 @@ public final class RdbOutput {
   private final LzfCompressor compressor = new LzfCompressor();
   private byte[] a;
   private int length;
+  private long drained;
 
   /** Creates an output whose array grows. */
   public RdbOutput(boolean compresses) {
@@ -60,6 +61,11 @@ public final class RdbOutput {
     return length;
   }
 
+  /** How many bytes have been written, including those that have been drained. */
+  long position() {
+    return drained + length;
+  }
+
   public boolean compresses() {
     return compresses;
   }
@@ -74,7 +80,7 @@ public final class RdbOutput {
     if (n > a.length - from) {
       if (drain != null) {
         from = 0;
-        drain.take(a, length);
+        drain();
       } else {
         grow(n);
       }
@@ -87,7 +93,10 @@ public final class RdbOutput {
     int from = length;
     long needed = (long) from + n + FIRST; // what follows a long string must not double the array
     long wanted = Math.max(needed, Math.min(2L * a.length, (long) a.length + (64 << 20)));
-    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
+    byte[] larger =
+        wanted <= KEPT_MAX
+            ? new byte[(int) wanted] // a snapshot cannot do without
+            : wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
     if (larger == null) {
       throw StoreFullException.beforeChanges(wanted);
     }
@@ -193,6 +202,7 @@ public final class RdbOutput {
   public void drain() {
     assert drain != null;
     drain.take(a, length);
+    drained += length;
     length = 0;
   }
 
