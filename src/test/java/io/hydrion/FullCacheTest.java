@@ -381,6 +381,109 @@ class FullCacheTest {
     assertThat(client.getrange(key(0), (megabytes - 1L) * MB, -1)).isEqualTo(piece);
   }
 
+  /** Runs commands in which an {@code @} stands for so many random letters. */
+  private List<Object> run(String commands, int megabytes) {
+    byte[] large = new byte[megabytes * MB];
+    SplittableRandom random = new SplittableRandom(megabytes);
+    for (int i = 0; i < large.length; i++) {
+      large[i] = (byte) random.nextInt('a', 'z');
+    }
+    List<Object> replies = new ArrayList<>();
+    for (String command : commands.split("; ", -1)) {
+      List<byte[]> all =
+          words(command).stream().map(w -> w.equals("@") ? large : Bytes.of(w)).toList();
+      replies.add(client.sendCommand(all::getFirst, all.stream().skip(1).toArray(byte[][]::new)));
+    }
+    return replies;
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "12, XADD x * a 1; XADD x * f @ n 7; XADD x * @ v; XGROUP CREATE x @ 0; XGROUP CREATECONSUMER x"
+        + " @ @",
+    "55, XADD x * f @ n 7",
+    "55, HSETEX h EX 9999 FIELDS 1 f @",
+    "30, RPUSH l @; SADD s @; ARSET a 5 @",
+    "27, SETRANGE @ 600000 v",
+    "20, TABLE.CREATE t SCHEMA 2 i I64 s TEXT; TABLE.INSERT t ROWS 3 1 @ 2 b 3 c; TABLE.DELETE t"
+        + " WHERE i=2"
+  })
+  void longElements_ofAFullServer_areSavedAndLoadedAgain(int megabytes, String commands)
+      throws Exception {
+    start(true, "--enable-debug-command yes");
+    run(commands, megabytes);
+    assertThat(write(190 * MB, 100_000)).isPositive();
+    String saved = digest();
+    assertThat(client.save()).isEqualTo("OK");
+    restart("--enable-debug-command yes");
+    assertThat(digest()).isEqualTo(saved);
+  }
+
+  @Test
+  void largeValuesWithLongNames_thatFillTheHeap_areSaved() throws Exception {
+    start(true, "");
+    String rest = "k".repeat(900_000);
+    assertThatThrownBy(
+            () -> {
+              for (; keys < 200; keys++) {
+                client.setrange(keys + rest, 600_000, "x");
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    assertThat(client.save()).isEqualTo("OK");
+    restart("");
+    assertThat(client.dbSize()).isEqualTo(keys);
+  }
+
+  @Test
+  void stringThatOutgrowsTheHeap_isKept_andSoAreOtherKeys() throws IOException {
+    start(true, "--maxmemory 128mb --maxmemory-policy allkeys-lru");
+    client.setrange("a", 80L * MB - 1, "x");
+    write(40 * MB, 200_000);
+    assertThatThrownBy(
+            () -> {
+              for (long length = 81; length <= 128; length++) {
+                assertThat(client.append(Bytes.of("a"), value(0, MB))).isEqualTo(length * MB);
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    assertThat(client.strlen("a")).isGreaterThan(85L * MB);
+    assertThat(client.dbSize()).isGreaterThan(20);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"COPY a b", "EVAL return(redis.call('copy','a','b')) 0"})
+  void roomForACommand_isNotMadeOfItsOwnKeys(String command) throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl");
+    client.setrange("a", 50L * MB, "x");
+    client.expire("a", 1000); // the first to go
+    for (int i = 0; i < 600; i++) {
+      client.setex(key(i), 2000, value(i, 200_000));
+    }
+    assertThat(run(command, 0)).containsExactly(1L);
+    assertThat(info("evicted_keys")).isPositive();
+  }
+
+  @Test
+  void valuesBeyondMaxmemory_areRefused_andCostNoKeys() throws IOException {
+    start(true, "--maxmemory 20mb --maxmemory-policy allkeys-lru");
+    write(10 * MB, 100_000);
+    run("SET m @; RPUSH l" + " 1".repeat(300) + "; SET m1 @", 1);
+    for (String command :
+        List.of(
+            "SETRANGE big 30000000 x",
+            "SETBIT big 240000000 1",
+            "BITFIELD big SET u8 240000000 1",
+            "SET big @",
+            "APPEND m @",
+            "RPUSH l @",
+            "SORT l BY nosort GET m* LIMIT 0 30 STORE big",
+            "SORT l BY nosort GET m* STORE big")) {
+      assertThatThrownBy(() -> run(command, 21), command).hasMessageStartingWith("OOM");
+    }
+    assertThat(info("evicted_keys")).isZero();
+  }
+
   @Test
   void scriptsAndTransactions_inACacheThatFillsTheHeap_evictAsTheyGo() throws IOException {
     start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru --busy-reply-threshold 0");

@@ -7,6 +7,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.store.arena.StoreFullException;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
@@ -41,6 +42,18 @@ public final class MemoryCheck {
   public static void forBytes(long bytes) {
     if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
       throw StoreFullException.beforeChanges(bytes);
+    }
+  }
+
+  /**
+   * As {@link #forBytes}, for a value that is about to be built piece by piece: no key is evicted
+   * for one that cannot fit. What another server has stored is always tried.
+   */
+  public static void forValue(Request request, long bytes) {
+    if (request.db().wouldEmptyTheCache(bytes)) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    } else if (!request.isReplaying() && !request.session().isPrimary()) {
+      forBytes(bytes + bytes / 8);
     }
   }
 

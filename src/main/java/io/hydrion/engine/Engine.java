@@ -287,7 +287,7 @@ public final class Engine implements AutoCloseable {
 
   private boolean makeRoomForRows(long bytes, long httpBytes, long waitingBytes) {
     return withWorker(
-        worker -> reclaimer.makeRoomForRequest(worker, bytes, httpBytes, waitingBytes));
+        worker -> reclaimer.makeRoomForRequest(worker, null, bytes, httpBytes, waitingBytes));
   }
 
   private boolean withWorker(Predicate<Worker> step) {

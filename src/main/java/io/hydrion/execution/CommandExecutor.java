@@ -149,6 +149,13 @@ public final class CommandExecutor {
     return direct == null ? Heap.hasRoomFor(bytes) : direct.makeRoomOnHeap(worker, bytes);
   }
 
+  /** See {@link DirectReclaim#assist}. */
+  public void assistReclaim(Worker worker, int bytes) {
+    if (reclaim instanceof DirectReclaim direct) {
+      direct.assist(worker, bytes);
+    }
+  }
+
   public WorkerPool workers() {
     return workers;
   }
@@ -320,7 +327,7 @@ public final class CommandExecutor {
     long lacking = 0;
     for (int failures = 0; ; failures++) {
       if (direct != null && mayEvict && (lacking > 0 || context.budget().heapExcess() > 0)) {
-        direct.makeRoomNested(worker, lacking);
+        direct.makeRoomNested(worker, request, lacking);
       }
       worker.timer().calling(request.command());
       boolean mayRepeat = mayEvict && failures < NESTED_REPEATS_MAX;

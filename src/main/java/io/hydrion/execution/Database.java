@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.BlockedClients;
@@ -367,7 +368,19 @@ public final class Database implements AggregateValue.Owner {
 
   /** As {@link #resizeString}, but the caller signals the change, if there is one. */
   public void resizeQuietly(Entry entry, int length, Encoding encoding) {
+    if (wouldEmptyTheCache(length) && (!entry.exists() || length > entry.valueLength())) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    }
     store(entry, encoding, length, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
+  }
+
+  /** Whether a large value of this size would evict all keys, and then itself. */
+  public boolean wouldEmptyTheCache(long bytes) {
+    return bytes > SlabAllocator.SMALL_MAX
+        && bytes > worker.context().budget().limit()
+        && policy().scope() != EvictionPolicy.Scope.NONE
+        && !request.isReplaying()
+        && !request.session().isPrimary();
   }
 
   /** Sets a key to a string with a media type. */

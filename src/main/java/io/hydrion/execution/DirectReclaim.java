@@ -15,5 +15,8 @@ public interface DirectReclaim {
    *
    * @param bytes how much the next command has failed to allocate; 0 if it has not run yet
    */
-  void makeRoomNested(Worker worker, long bytes);
+  void makeRoomNested(Worker worker, Request request, long bytes);
+
+  /** Makes a thread that has written this many bytes help, if that is needed; between commands. */
+  void assist(Worker worker, int bytes);
 }

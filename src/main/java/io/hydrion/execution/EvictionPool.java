@@ -7,6 +7,8 @@ import io.hydrion.store.SampledKey;
 import io.hydrion.store.Shard;
 import io.hydrion.store.policy.EvictionPolicy;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.ints.IntSet;
+import it.unimi.dsi.fastutil.ints.IntSets;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.SplittableRandom;
@@ -48,6 +50,7 @@ public final class EvictionPool {
 
   private final LongArrayList keysUpTo = new LongArrayList();
   private @Nullable EvictionPolicy policy;
+  private IntSet spared = IntSets.EMPTY_SET;
   private int drawsLeft;
   private int drawn;
   private int evictions;
@@ -68,6 +71,16 @@ public final class EvictionPool {
       size = 0;
       recount();
     }
+  }
+
+  /** Keeps the keys with these hashes out of the pool, until the next call. */
+  public void spare(IntSet hashes) {
+    spared = hashes;
+    size = hashes.isEmpty() ? size : 0;
+  }
+
+  public boolean isSparing() {
+    return !spared.isEmpty();
   }
 
   /** Whether a database is among the selected ones. */
@@ -143,7 +156,7 @@ public final class EvictionPool {
 
   /** Adds a key of the drawn partition, if it scores high enough. */
   public void offer(Entry key, long score) {
-    if (size == SIZE_MAX && score <= candidates[0].score) {
+    if ((size == SIZE_MAX && score <= candidates[0].score) || spared.contains(key.hash())) {
       return;
     }
     int at = 0;

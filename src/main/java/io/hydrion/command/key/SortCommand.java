@@ -4,6 +4,7 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.Authorization;
@@ -366,6 +367,13 @@ public final class SortCommand {
 
   /** Looks up what a pattern names for an element, and makes it the current value. */
   private boolean find(Pattern pattern, int i) {
+    return find(pattern, i, true);
+  }
+
+  /**
+   * @param counts whether it counts as a read of the key
+   */
+  private boolean find(Pattern pattern, int i, boolean counts) {
     if (pattern.isElement()) {
       value = elements.bytes();
       valueOffset = elements.offset(i);
@@ -377,7 +385,7 @@ public final class SortCommand {
     }
     byte[] key = pattern.key(elements.bytes(), elements.offset(i), elements.length(i));
     entry.key(key, 0, key.length, request.keyspace().seed());
-    if (!request.db().read(entry)) {
+    if (!(counts ? request.db().read(entry) : request.db().peek(entry))) {
       return false;
     }
     if (pattern.hasField()) {
@@ -426,6 +434,17 @@ public final class SortCommand {
     }
   }
 
+  /** The sum of what the GET patterns yield, which may be far more than all keys hold. */
+  private long wantedBytes() {
+    long bytes = 0;
+    for (int i : order) {
+      for (Pattern pattern : wanted) {
+        bytes += 1L + (find(pattern, i, false) ? valueLength : 0);
+      }
+    }
+    return bytes;
+  }
+
   private void store() {
     Entry target = request.key(storeAt);
     if (order.length == 0) {
@@ -434,6 +453,9 @@ public final class SortCommand {
       }
       out.integer(0);
       return;
+    }
+    if (!wanted.isEmpty()) {
+      MemoryCheck.forValue(request, wantedBytes());
     }
     ValueDraft draft = request.db().draft();
     ListValue list = draft.list();

@@ -25,6 +25,7 @@ import io.hydrion.util.text.Printable;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -184,12 +185,18 @@ final class CommandPreconditions {
     if ((request.flags() & MAY_GROW) == 0) {
       return true;
     }
+    if (request.byteCount() > Reclaimer.LARGE_BYTES
+        && request.command().has(CommandFlags.DENYOOM)
+        && IntStream.range(1, request.argc())
+            .anyMatch(i -> request.db().wouldEmptyTheCache(request.length(i)))) {
+      return false;
+    }
     long bytes =
         request.byteCount()
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
     return (makeRoomInStores(session, worker, request, bytes)
             || !request.hasFlag(CommandFlags.DENYOOM))
-        && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
+        && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, request, bytes));
   }
 
   /** EXEC is refused as a whole if any store that its commands write to is full. */
@@ -214,11 +221,11 @@ final class CommandPreconditions {
    */
   boolean makeRoomOnHeap(Worker worker, Request request, long bytes) {
     if (!request.hasFlag(CommandFlags.NO_MULTI)) {
-      return reclaimer.makeRoomOnHeap(worker, bytes);
+      return reclaimer.makeRoomOnHeap(worker, request, bytes);
     }
     // Over HTTP it is in memory as a body, and as a command in an array from the pool.
     long httpBytes = request.session().isHttp ? 4L * request.byteCount() : 0;
-    return reclaimer.makeRoomForRequest(worker, bytes, httpBytes);
+    return reclaimer.makeRoomForRequest(worker, request, bytes, httpBytes);
   }
 
   private @Nullable CommandSpec queue(

@@ -229,7 +229,7 @@ public final class DirectAccess {
     try {
       reclaimer.assist(worker, bytes);
       if (!eviction.makeRoom(worker, 0, bytes)
-          || (isLarge && !reclaimer.makeRoomToStore(worker, bytes))) {
+          || (isLarge && !reclaimer.makeRoomToStore(worker, null, bytes))) {
         throw new StoreFullException("used memory is above maxmemory");
       }
     } finally {

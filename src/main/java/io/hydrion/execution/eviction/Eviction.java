@@ -24,6 +24,8 @@ import io.hydrion.store.Stores;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.EvictionPolicy.Scope;
 import io.hydrion.util.Scheduler;
+import it.unimi.dsi.fastutil.ints.IntSet;
+import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
@@ -47,8 +49,8 @@ public final class Eviction {
   /** After this many attempts that found their shards locked, a worker waits for the lock. */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
 
-  /** A worker that holds locks never waits for another; it gives up after this many attempts. */
-  private static final int NESTED_ATTEMPTS_MAX = 256;
+  /** A worker gives up after this many attempts if it must not wait for locks, or spares keys. */
+  private static final int ATTEMPTS_MAX = 256;
 
   /** For so many attempts, the keys of slots that are arriving stay: their move would fail. */
   private static final int SPARING_ATTEMPTS = 64;
@@ -268,8 +270,13 @@ public final class Eviction {
   }
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
-  boolean evictBytes(Worker worker, long bytes) {
-    return evictForServer(worker, databaseOf(worker), bytes, null) && flags.expiresKeys();
+  boolean evictBytes(Worker worker, long bytes, IntSet sparedHashes) {
+    worker.evictionPool().spare(sparedHashes);
+    try {
+      return evictForServer(worker, databaseOf(worker), bytes, null) && flags.expiresKeys();
+    } finally {
+      worker.evictionPool().spare(IntSets.EMPTY_SET);
+    }
   }
 
   private static int databaseOf(Worker worker) {
@@ -278,7 +285,7 @@ public final class Eviction {
   }
 
   /** Evicts this many bytes between two nested commands; the worker keeps its locks. */
-  void evictNested(Worker outer, long bytes) {
+  void evictNested(Worker outer, long bytes, IntSet sparedHashes) {
     EvictionPolicy policy = policyFor(databaseOf(outer));
     if (policy == null) {
       return;
@@ -286,12 +293,14 @@ public final class Eviction {
     Worker worker = executor.workers().take();
     try {
       worker.readClock();
+      worker.evictionPool().spare(sparedHashes);
       outer.effects().begin();
       for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
         freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
     } finally {
+      worker.evictionPool().spare(IntSets.EMPTY_SET);
       outer.effects().endNested();
       outer.changes().takeOver(worker.changes());
       executor.workers().release(worker);
@@ -371,7 +380,7 @@ public final class Eviction {
     EvictionPool pool = worker.evictionPool();
     pool.select(policy);
     for (int attempt = 0; ; attempt++) {
-      if (outer != null && attempt == NESTED_ATTEMPTS_MAX) {
+      if ((outer != null || pool.isSparing()) && attempt == ATTEMPTS_MAX) {
         return NOTHING_LEFT;
       }
       boolean waits = outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING;

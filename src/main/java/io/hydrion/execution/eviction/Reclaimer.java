@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
 import io.hydrion.execution.DirectReclaim;
+import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
@@ -19,6 +20,7 @@ import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.store.NamedStore;
 import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Scheduler;
+import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.Locale;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -26,6 +28,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides when memory is defragmented and given back. That normally happens in the background;
@@ -226,17 +229,17 @@ public final class Reclaimer implements DirectReclaim {
     return slabs.isStarved() && slabs.heapBytesFor(LARGE_BYTES) > 0;
   }
 
-  /** Makes a client that has written this many bytes help, if that is needed. */
+  @Override
   public void assist(Worker worker, int bytes) {
     long excess = budget.heapExcess();
     if (excess > budget.capacity() / 32) { // a command has stored much more than it was sent
-      boolean unused = eviction.evictBytes(worker, excess);
+      boolean unused = eviction.evictBytes(worker, excess, IntSets.EMPTY_SET);
     }
     if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
-      boolean unused = makeRoom(worker, LARGE_BYTES, 0);
+      boolean unused = makeRoom(worker, null, LARGE_BYTES, 0);
     }
     if (budget.bytes(Part.REPLICAS) > LARGE_BYTES) { // without room, the backlog drops its replicas
-      boolean unused = makeRoom(worker, 0, 2L * LARGE_BYTES);
+      boolean unused = makeRoom(worker, null, 0, 2L * LARGE_BYTES);
     }
     if (needsAssistance()) {
       runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
@@ -255,15 +258,20 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   /** Makes room for a large value, and for its copies in the record and the backlog. */
-  public boolean makeRoomToStore(Worker worker, long bytes) {
+  public boolean makeRoomToStore(Worker worker, @Nullable Request request, long bytes) {
     Journal journal = context.journal();
     int copies = (journal.isRead() ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
-    return makeRoom(worker, bytes + bytes / 16, copies * bytes);
+    return makeRoom(worker, request, bytes + bytes / 16, copies * bytes);
   }
 
   @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
-    return makeRoom(worker, 0, bytes);
+    return makeRoom(worker, null, 0, bytes);
+  }
+
+  /** As above, for a command, whose keys stay. */
+  public boolean makeRoomOnHeap(Worker worker, Request request, long bytes) {
+    return makeRoom(worker, request, 0, bytes);
   }
 
   /**
@@ -272,12 +280,14 @@ public final class Reclaimer implements DirectReclaim {
    *
    * @param httpBytes how much the request itself holds of {@link Part#HTTP}, at most
    */
-  public boolean makeRoomForRequest(Worker worker, long bytes, long httpBytes) {
-    return makeRoomForRequest(worker, bytes, httpBytes, 0);
+  public boolean makeRoomForRequest(
+      Worker worker, @Nullable Request request, long bytes, long httpBytes) {
+    return makeRoomForRequest(worker, request, bytes, httpBytes, 0);
   }
 
   /** As above, for a request that also holds so much of {@link Part#WAITING}. */
-  public boolean makeRoomForRequest(Worker worker, long bytes, long httpBytes, long waitingBytes) {
+  public boolean makeRoomForRequest(
+      Worker worker, @Nullable Request request, long bytes, long httpBytes, long waitingBytes) {
     if (Heap.hasRoomFor(bytes)) {
       return true;
     }
@@ -289,7 +299,7 @@ public final class Reclaimer implements DirectReclaim {
       return false;
     }
     HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
-    return makeRoom(worker, 0, bytes);
+    return makeRoom(worker, request, 0, bytes);
   }
 
   /**
@@ -307,7 +317,7 @@ public final class Reclaimer implements DirectReclaim {
               && context.clientMemory().total() > budget.transientMax();
       if (!context.clientMemory().closeSlowReaders() && !awaitsReaders) {
         HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous reply
-        return makeRoom(worker, 0, bytes);
+        return makeRoomOnHeap(worker, bytes);
       }
       if (!mayWait || round == READER_ROUNDS_MAX) {
         return false;
@@ -327,11 +337,13 @@ public final class Reclaimer implements DirectReclaim {
    * Makes room for a span and for arrays by defragmenting and, if the policy allows it, evicting.
    * Nothing is evicted for a request that would not fit anyway.
    */
-  private boolean makeRoom(Worker worker, long spanBytes, long arrayBytes) {
+  private boolean makeRoom(
+      Worker worker, @Nullable Request request, long spanBytes, long arrayBytes) {
     if (Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes))) {
       return true;
     }
     worker.locks().release();
+    OwnKeys own = new OwnKeys(request);
     for (int round = 0; round < DIRECT_ROUNDS_MAX; round++) {
       worker.forgetValues();
       runSteps(DIRECT_STEPS_MAX);
@@ -347,9 +359,9 @@ public final class Reclaimer implements DirectReclaim {
       // Keys that a snapshot still holds, or that could not be moved together, free nothing.
       boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
       boolean hasEvicted =
-          shortage <= keys - keys / 4
+          shortage <= evictableBytes(own)
               && !isFutile
-              && eviction.evictBytes(worker, Math.max(shortage, keys / 64));
+              && eviction.evictBytes(worker, Math.max(shortage, keys / 64), own.hashes());
       // A replica, or a server that evicts nothing, may still gain enough by moving keys together.
       wasShort |= hasEvicted && arrayBytes > 0;
       if (!hasEvicted
@@ -363,17 +375,28 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   @Override
-  public void makeRoomNested(Worker worker, long bytes) {
-    long keys = context.keyspace().memory();
+  public void makeRoomNested(Worker worker, Request request, long bytes) {
+    OwnKeys own = new OwnKeys(request);
+    long others = context.keyspace().memory() - own.bytes();
     // As outside of transactions: what the command lacks, if more room than that cannot be had.
-    long wanted = budget.heapExcess() + (bytes < keys / 2 ? bytes : worker.lackingBytes);
-    if (wanted < keys - keys / 4) {
-      eviction.evictNested(worker, wanted + LARGE_BYTES);
+    long wanted = budget.heapExcess() + (bytes < others / 2 ? bytes : worker.lackingBytes);
+    if (wanted < evictableBytes(own)) {
+      eviction.evictNested(worker, wanted + LARGE_BYTES, own.hashes());
     }
     if (bytes > 0 || budget.isOverdrawn() || slabs.isStarved()) {
       defragmenter.request(Effort.URGENT);
       runSteps(DIRECT_STEPS_MAX);
     }
+  }
+
+  /**
+   * The most that may be evicted for a command: a quarter of the other keys stays. Beside a large
+   * value, that is a quarter of the room that it leaves, or its growth would take all, step by
+   * step.
+   */
+  private long evictableBytes(OwnKeys own) {
+    long others = context.keyspace().memory() - own.bytes();
+    return others - Math.max(others, Math.min(own.bytes(), budget.limit() - own.bytes())) / 4;
   }
 
   private long heapBytes(long spanBytes, long arrayBytes) {

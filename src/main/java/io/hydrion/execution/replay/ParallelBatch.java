@@ -6,6 +6,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
@@ -82,7 +83,7 @@ public final class ParallelBatch {
   }
 
   /**
-   * Adds a command if it writes to a single shard; otherwise returns false.
+   * Adds a command if it writes to a single shard, and there is room; otherwise returns false.
    *
    * @param a holds the command as it was received
    */
@@ -105,7 +106,11 @@ public final class ParallelBatch {
     ShardLocks locks = context.keyspace().locks();
     stripes = shards == 0 ? locks.stripes() : stripes;
     Lane lane = lanes[locks.stripeOf(Long.numberOfTrailingZeros(needed), stripes) % lanes.length];
-    lane.input.raw(a, off, len);
+    try {
+      lane.input.raw(a, off, len);
+    } catch (ReplyTooLargeException full) {
+      return false;
+    }
     lane.ownShards |= needed;
     shards |= needed;
     length += len;

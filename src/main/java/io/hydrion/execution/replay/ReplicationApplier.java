@@ -163,6 +163,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     } finally {
       worker.end();
     }
+    if (passesOn) { // the primary's writers do, or this heap would be the more fragmented one
+      executor.assistReclaim(worker, len);
+    }
     String misuse = session.decoder().error();
     if (misuse != null) {
       throw new IOException("the primary has sent what is no command: " + misuse);
@@ -175,6 +178,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
   private boolean mayBatch() {
     return passesOn
+        && !context.keyspace().slabs().isStarved() // a batch cannot wait for memory
         && context.settings().ioThreads() > 1
         && context.telemetry().monitors().isEmpty()
         && context.flags().notifiedClasses() == 0;
@@ -223,6 +227,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
         throw new IOException("no room for a command of the primary");
       }
       byte[] larger = BufferPool.tryTake((int) wanted);
+      if (larger == null && awaitRoom(COPIES * wanted)) {
+        larger = BufferPool.tryTake((int) wanted);
+      }
       if (larger == null) {
         throw new IOException("no room for a command of the primary");
       }

@@ -253,7 +253,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomForRequest(own, bytes, heldBytes);
+        : backend.reclaimer().makeRoomForRequest(own, null, bytes, heldBytes);
   }
 
   /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */
