@@ -34,6 +34,7 @@ class LargeAllocationsTest extends CommandTest {
       """
       SET s @; APPEND s @; GETRANGE s 0 -1; SETRANGE s 1 @; GETEX s EX 999; SET s @ GET; MSET t @ u @
       COPY s v; RENAME v w; MOVE w 1; BITOP XOR d s t; DUMP s; GETDEL s; PFADD p @; SET @ 1; KEYS *; DEL @
+      SET @ 1; KEYS.TREE 0; KEYS.TREE 0 TYPE @; DEL @
       HSET h @ @; HGETALL h; HRANDFIELD h -2 WITHVALUES; HSCAN h 0; HEXPIRE h 999 FIELDS 1 @
       HPERSIST h FIELDS 1 @; DUMP h; COPY h h2; HGETDEL h FIELDS 1 @
       RPUSH l @ @; LMOVE l l2 LEFT RIGHT; LINSERT l BEFORE @ @; LSET l 0 @; SORT l ALPHA STORE l3; LPOP l 2

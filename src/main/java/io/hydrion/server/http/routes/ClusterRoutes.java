@@ -81,9 +81,9 @@ public final class ClusterRoutes implements Routes {
         .put("leader", health.leader().isEmpty() ? null : health.leader())
         .put("voters", health.voters())
         .put("quorumTolerance", health.quorumTolerance())
+        .put("moves", moves(topology))
         .put("shards", shards)
         .put("members", members)
-        .put("moves", moves(topology))
         .put("problems", health.problems());
   }
 
