@@ -20,6 +20,7 @@ import io.hydrion.util.Slots;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -116,9 +117,9 @@ public final class KeyWalk {
     /** Gets a key under its lock; it may not {@linkplain Partition#withValue have its value}. */
     protected abstract void visit(Partition partition, Entry key);
 
-    /** Whether the page has to end after this step. */
-    protected boolean isFull() {
-      return false;
+    /** Is called before each step, without a lock. Returns whether the page may go on. */
+    protected boolean beforeStep() {
+      return true;
     }
 
     /** Counts units of work besides those of the walk. */
@@ -144,7 +145,7 @@ public final class KeyWalk {
     if (!serves(at.slot) || (at.bucket != 0 && cursor >>> MARK_SHIFT != mark)) {
       throw new CommandError(MOVING);
     }
-    while (reader.work < work && !reader.isFull() && at.goesOn()) {
+    while (reader.work < work && reader.beforeStep() && at.goesOn()) {
       int slot = at.slot;
       try {
         keyspace.underLock(slot, at::step);
@@ -186,15 +187,22 @@ public final class KeyWalk {
       Entry entry = new Entry();
       Partition.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
       reader.now = clock.millis();
-      for (long until = reader.work + STEP;
-          reader.work < until && goesOn() && keyspace.shardIndexOfSlot(slot) == shard;
-          reader.work++) {
+      long until = reader.work + STEP;
+      boolean readsDisk =
+          partition != null && partition.cold() instanceof ColdKeys cold && cold.absent() > 0;
+      int bucketWork = readsDisk ? DISK_READ : 1;
+      BooleanSupplier wantsMore =
+          () -> {
+            reader.work += bucketWork;
+            return reader.work < until;
+          };
+      while (reader.work < until && goesOn() && keyspace.shardIndexOfSlot(slot) == shard) {
         if (partition == null || partition.slotSize(slot) == 0) {
           bucket = 0;
+          reader.work++;
         } else {
-          boolean readsDisk = partition.cold() instanceof ColdKeys cold && cold.absent() > 0;
-          reader.work += readsDisk ? DISK_READ : 0;
-          bucket = partition.scanOnce(slot, bucket, entry, visitor);
+          bucket = partition.scanOnce(slot, bucket, entry, visitor, wantsMore);
+          reader.work += bucketWork;
         }
         slot += bucket == 0 ? 1 : 0;
       }

@@ -841,9 +841,12 @@ public final class Partition {
    * the next cursor; 0 at the end.
    */
   public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
+    return scanBucket(slot, cursor, element -> visitor.visit(load(entry, slot, element)), visitor);
+  }
+
+  private long scanBucket(int slot, long cursor, LongConsumer visiting, Visitor visitor) {
     assert shard.isHeld();
     int local = slot & slotMask;
-    LongConsumer visiting = element -> visitor.visit(load(entry, slot, element));
     if (!(cold instanceof ColdKeys disk) || disk.absent(slot) == 0) {
       return keys.scan(local, cursor, visiting);
     }
@@ -856,17 +859,24 @@ public final class Partition {
     return KeyIndex.next(cursor, mask);
   }
 
-  /** As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile. */
-  public long scanOnce(int slot, long cursor, Entry entry, Visitor visitor) {
-    return scan(
-        slot,
-        cursor,
-        entry,
+  /**
+   * As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile, and it
+   * goes on with further buckets as long as more are wanted.
+   */
+  public long scanOnce(
+      int slot, long cursor, Entry entry, Visitor visitor, BooleanSupplier wantsMore) {
+    Visitor once =
         each -> {
           if (!KeyIndex.isBefore(each.hash, cursor)) {
             visitor.visit(each);
           }
-        });
+        };
+    LongConsumer visiting = element -> once.visit(load(entry, slot, element));
+    long next = cursor;
+    do {
+      next = scanBucket(slot, next, visiting, once);
+    } while (next != 0 && wantsMore.getAsBoolean());
+    return next;
   }
 
   /** The access bits of a key that a scan has passed, which may be only on disk. */

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /** One page of KEYS.TREE: adds up keys by the part of their names that follows a prefix. */
@@ -24,6 +25,11 @@ final class KeyTree extends KeyWalk.Reader {
 
   /** What a prefix takes besides its name. */
   private static final int PREFIX_BYTES = 112;
+
+  /** Without pauses, an event loop that wakes up on the same core waits for a whole time slice. */
+  private static final int STEPS_A_PAUSE = 4;
+
+  private static final long PAUSE_NANOS = 50_000;
 
   /** The order of leaves. */
   enum Order {
@@ -100,6 +106,7 @@ final class KeyTree extends KeyWalk.Reader {
   private final PriorityQueue<Item> leaves;
 
   private long prefixesBytes;
+  private int steps;
 
   KeyTree(Options options) {
     this.options = options;
@@ -113,8 +120,11 @@ final class KeyTree extends KeyWalk.Reader {
   }
 
   @Override
-  protected boolean isFull() {
-    return prefixesBytes >= PREFIXES_BYTES_MAX;
+  protected boolean beforeStep() {
+    if (++steps % STEPS_A_PAUSE == 0) {
+      LockSupport.parkNanos(PAUSE_NANOS);
+    }
+    return prefixesBytes < PREFIXES_BYTES_MAX;
   }
 
   @Override
