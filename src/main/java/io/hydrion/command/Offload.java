@@ -1,16 +1,49 @@
 package io.hydrion.command;
 
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Runs slow tasks of commands off the I/O thread. */
 public final class Offload {
+  public static final String INTERRUPTED = "ERR the command was interrupted";
+
   private Offload() {}
+
+  /**
+   * Lets another node run a command with the client's permissions, and replies what that replies.
+   *
+   * @param from the argument of the request with which the command begins
+   */
+  public static void toNode(Request request, Cluster cluster, Node node, int from) {
+    RespWriter command = new RespWriter();
+    command.array(request.argc() - from);
+    for (int i = from; i < request.argc(); i++) {
+      command.bulk(request.bytes(), request.offset(i), request.length(i));
+    }
+    CompletableFuture<byte[]> reply =
+        cluster.senderFor(request.session()).apply(node, command.toBytes());
+    request.await(
+        () -> {
+          try {
+            var unused = reply.get();
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            reply.complete(Bytes.of("-" + INTERRUPTED + "\r\n"));
+          } catch (ExecutionException e) {
+            throw new IllegalStateException(e);
+          }
+        },
+        (again, out) -> out.raw(reply.join()));
+  }
 
   /** Runs a long task, without blocking other clients if the client can wait. */
   public static <T> void run(

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Config {
   final Object[] values;
-  final boolean[] explicit;
+  final @Nullable Origin[] origins;
   private final @Nullable Path file;
   final boolean ephemeralPort;
   final boolean ephemeralHttpPort;
@@ -28,7 +28,7 @@ public final class Config {
 
   Config(
       Object[] values,
-      boolean[] explicit,
+      @Nullable Origin[] origins,
       @Nullable Path file,
       boolean ephemeralPort,
       boolean ephemeralHttpPort,
@@ -37,7 +37,7 @@ public final class Config {
       List<StoreDefinition> stores,
       List<String> warnings) {
     this.values = values.clone();
-    this.explicit = explicit.clone();
+    this.origins = origins.clone();
     this.file = file;
     this.ephemeralPort = ephemeralPort;
     this.ephemeralHttpPort = ephemeralHttpPort;

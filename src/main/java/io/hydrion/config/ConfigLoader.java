@@ -279,13 +279,9 @@ final class ConfigLoader {
         ignored.add(describe(directive.name(), origin) + " makes no difference here");
       }
     }
-    boolean[] explicit = new boolean[values.length];
-    for (int i = 0; i < explicit.length; i++) {
-      explicit[i] = origins[i] != null;
-    }
     return new Config(
         values,
-        explicit,
+        origins,
         file,
         ephemeralPort,
         ephemeralHttpPort,
@@ -387,10 +383,7 @@ final class ConfigLoader {
   }
 
   private static String describe(String directive, Origin origin) {
-    String where =
-        origin.file() != null
-            ? origin.file() + (origin.line() > 0 ? ":" + origin.line() : "")
-            : origin.source();
+    String where = origin.file() != null ? origin.location() : origin.source();
     return "Directive '" + directive + "' (" + where + ")";
   }
 

@@ -12,6 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param text the statement as it was written
  */
 public record Origin(String source, @Nullable String file, int line, String text) {
+  /** The file, with the line if it has lines; empty if the source is no file. */
+  String location() {
+    return file == null ? "" : file + (line > 0 ? ":" + line : "");
+  }
+
   /** An error in the statement at this position. */
   public ConfigException error(String message) {
     return new ConfigException(message, this, null);

@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,7 +94,39 @@ public final class Settings implements SettingsView {
 
   /** Whether the configuration that the server has started with sets a directive. */
   public boolean isExplicit(Directive<?> directive) {
-    return config.explicit[directive.index()];
+    return config.origins[directive.index()] != null;
+  }
+
+  /**
+   * Where the value of a directive comes from.
+   *
+   * @param source that of an {@link Origin}; "default"; or "runtime" if it is no longer the value
+   *     that the server has started with
+   * @param location the file and line; empty: none
+   */
+  public record Source(
+      String name, String source, String location, String defaultValue, boolean isMutable) {}
+
+  /** CONFIG SOURCES: those of the directives that {@link #get(List)} finds, without aliases. */
+  public List<Source> sources(List<String> patterns) {
+    List<String> pairs = get(patterns);
+    return IntStream.range(0, pairs.size() / 2)
+        .mapToObj(i -> pairs.get(2 * i).toLowerCase(Locale.ROOT))
+        .map(name -> Directive.of(name).name())
+        .distinct()
+        .map(name -> source(Directive.of(name)))
+        .toList();
+  }
+
+  private Source source(Directive<?> directive) {
+    boolean isChanged = !value(directive).equals(config.values[directive.index()]);
+    Origin origin = isChanged ? null : config.origins[directive.index()];
+    return new Source(
+        directive.name(),
+        isChanged ? "runtime" : origin == null ? "default" : origin.source(),
+        origin == null ? "" : origin.location(),
+        directive.kind().format(directive.defaultValue()),
+        directive.mutability() != Directive.Mutability.IMMUTABLE);
   }
 
   /** Whether a port directive means any free port. Otherwise 0 disables the port, as in Redis. */

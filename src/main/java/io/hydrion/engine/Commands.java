@@ -20,6 +20,7 @@ import io.hydrion.command.info.InfoCommands;
 import io.hydrion.command.key.DumpCommands;
 import io.hydrion.command.key.ExpireCommands;
 import io.hydrion.command.key.GenericCommands;
+import io.hydrion.command.key.KeyTreeCommand;
 import io.hydrion.command.key.MigrateCommand;
 import io.hydrion.command.key.ObjectCommands;
 import io.hydrion.command.key.ScanCommands;
@@ -100,6 +101,7 @@ public final class Commands {
             new MigrateCommand(engine.context.sessions(), engine::migrationNetwork).table(),
             ExpireCommands.TABLE,
             ScanCommands.TABLE,
+            new KeyTreeCommand(engine::cluster).table(),
             ObjectCommands.TABLE,
             ArrayCommands.TABLE,
             ArrayInsertion.TABLE,
@@ -159,7 +161,7 @@ public final class Commands {
                     engine::cluster,
                     engine::shared)
                 .table(),
-            new InfoCommands(engine.sources).table(),
+            new InfoCommands(engine.sources, engine.history).table(),
             new CommandLogCommands(engine.context.telemetry()).table(),
             new DiagnosticCommands(engine.sources).table(),
             new HotKeysCommands(engine.context.telemetry()).table(),

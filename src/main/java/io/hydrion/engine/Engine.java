@@ -25,6 +25,7 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.info.InfoSources;
+import io.hydrion.command.info.MetricHistory;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.command.server.Shutdown;
 import io.hydrion.commandspec.CommandTable;
@@ -120,6 +121,7 @@ public final class Engine implements AutoCloseable {
   final DiskPurge purge;
   final ClientLifecycle clients;
   final InfoSources sources;
+  final MetricHistory history;
 
   private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
@@ -254,6 +256,7 @@ public final class Engine implements AutoCloseable {
             events::isDamaged,
             tables.gpu()::status,
             this::cluster);
+    history = new MetricHistory(sources);
     Dispatcher dispatcher =
         new Dispatcher(
             context, executor, transactions, pause, eviction, reclaimer, tiering, sessions, cron);
@@ -393,6 +396,7 @@ public final class Engine implements AutoCloseable {
     tiering.start(memoryThread);
     context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
+    cron.every(MetricHistory.PERIOD_MILLIS, history::sample);
     cron.every(EventService.RETRY_MILLIS, events::retryOpen);
     startBudget();
     persistence.rdbSaver().start();

@@ -1,5 +1,7 @@
 package io.hydrion.metrics;
 
+import java.util.Arrays;
+
 /**
  * A latency histogram of one command: each bucket is a thirty-second of a power of two of
  * nanoseconds, up to a second.
@@ -11,6 +13,8 @@ public final class LatencyHistogram {
 
   /** How many buckets there are. */
   static final int BUCKETS = bucket(MAX_NS) + 1;
+
+  public static final LatencyHistogram EMPTY = new LatencyHistogram(new long[BUCKETS]);
 
   private final long[] counts;
   private final long total;
@@ -39,6 +43,13 @@ public final class LatencyHistogram {
     int shift = (bucket >>> PARTS_SHIFT) - 1;
     long part = PARTS + (bucket & (PARTS - 1));
     return (part + 1 << shift) - 1;
+  }
+
+  /** The calls that have been added since an earlier state. */
+  public LatencyHistogram minus(LatencyHistogram earlier) {
+    long[] added = new long[BUCKETS];
+    Arrays.setAll(added, i -> counts[i] - earlier.counts[i]);
+    return new LatencyHistogram(added);
   }
 
   /** How many calls were counted. */

@@ -3,6 +3,7 @@ package io.hydrion.metrics;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.ToLongFunction;
 
 /** The statistics of all threads, including those that have ended. Thread-safe. */
 public final class StatsCollector {
@@ -67,6 +68,23 @@ public final class StatsCollector {
         .map(s -> new IoThread(s.ioThread, s.reads - s.readsAtReset, s.writes - s.writesAtReset))
         .sorted(Comparator.comparingInt(IoThread::number))
         .toList();
+  }
+
+  /** One counter's sum over all threads, whatever has been reset. */
+  public long sinceStart(ToLongFunction<WorkerStats> counter) {
+    synchronized (retired) {
+      return counter.applyAsLong(retired.sum) + threads.stream().mapToLong(counter).sum();
+    }
+  }
+
+  /** The latencies of all commands together, whatever has been reset. */
+  public LatencyHistogram latenciesSinceStart() {
+    long[] counts = new long[LatencyHistogram.BUCKETS];
+    synchronized (retired) {
+      retired.sum.addLatenciesTo(counts);
+      threads.forEach(stats -> stats.addLatenciesTo(counts));
+    }
+    return new LatencyHistogram(counts);
   }
 
   private StatsSnapshot sum() {

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The sums of all threads' counters at one moment, minus those at the last reset. */
 public final class StatsSnapshot {
-  private final WorkerStats sum;
+  final WorkerStats sum;
 
   /** Empty sums for this many commands. */
   StatsSnapshot(int commandCount) {

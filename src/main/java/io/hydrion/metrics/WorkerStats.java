@@ -1,6 +1,7 @@
 package io.hydrion.metrics;
 
 import io.hydrion.metrics.InstantaneousMetrics.Counter;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,6 +73,15 @@ public final class WorkerStats {
     metrics[Counter.OUTPUT_BYTES.ordinal()] += netOutputBytes;
     metrics[Counter.CYCLES.ordinal()] += cycles;
     metrics[Counter.CYCLE_NANOS.ordinal()] += cycleNanos;
+  }
+
+  /** Adds the histograms of all commands to one. */
+  void addLatenciesTo(long[] counts) {
+    for (long[] buckets : latencies) {
+      if (buckets != null) {
+        Arrays.setAll(counts, i -> counts[i] + buckets[i]);
+      }
+    }
   }
 
   /** Begins those figures anew of which {@link StatsSnapshot} cannot take the difference. */

@@ -67,6 +67,11 @@ public final class Shard {
     } while (!keep(taken));
   }
 
+  /** Whether threads wait for its lock. */
+  public boolean isContended() {
+    return lock.hasQueuedThreads();
+  }
+
   /** Locks the shard if no other thread holds its lock. */
   public boolean tryLock() {
     ShardLock taken = lock;

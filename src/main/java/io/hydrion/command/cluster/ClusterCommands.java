@@ -1,6 +1,8 @@
 package io.hydrion.command.cluster;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
+import static io.hydrion.commandspec.CommandFlags.NO_MULTI;
 import static io.hydrion.execution.CommandDefinition.row;
 import static java.util.Objects.requireNonNull;
 
@@ -12,6 +14,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.command.BulkList;
 import io.hydrion.command.Offload;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
@@ -32,6 +35,7 @@ import java.io.IOException;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -41,6 +45,20 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterCommands {
   static final String BAD_SLOT = "ERR Invalid or out of range slot";
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
+  private static final int WORD_MAX = 128;
+  private static final int CALL_BYTES_MAX = 4096;
+
+  /** What CLUSTER CALL may run. None leaves state in its connection, which others use next. */
+  private static final List<String> CALLABLE =
+      List.of(
+          "cluster|failover",
+          "cluster|leave",
+          "info",
+          "info.history",
+          "info.warnings",
+          "role",
+          "store.info");
+
   private static final int PORT_MAX = 65_535;
   private static final int BUS_PORT_DISTANCE = 10_000;
 
@@ -282,6 +300,13 @@ public final class ClusterCommands {
         .run(
             onNode((cluster, request, out) -> out.simple("STILL " + ClusterReport.epoch(cluster))));
     container
+        .sub("CALL", -4, "8.0.0", STALE | NOSCRIPT | NO_MULTI, "node-id command [arg [arg ...]]")
+        .acl("dangerous")
+        .tips("nondeterministic_output")
+        .complexity("by its command")
+        .summary("Runs a report, CLUSTER FAILOVER or CLUSTER LEAVE on another node.")
+        .run(onNode(ClusterCommands::call));
+    container
         .sub("CONFIG", -2, "8.0.0", CHANGES_CLUSTER, "json=[json]")
         .complexity("O(N), N = nodes")
         .summary("Returns or replaces the file that all nodes have in common.")
@@ -451,6 +476,20 @@ public final class ClusterCommands {
   }
 
   // ---- arguments
+
+  /** The other node checks the user's permissions, as for any forwarded command. */
+  private static void call(Cluster cluster, Request request, RespWriter out) {
+    CommandSpec command = request.worker().context().commands().find(request.text(3, WORD_MAX));
+    if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
+      command = command.subcommands().get(request.text(4, WORD_MAX).toLowerCase(Locale.ROOT));
+    }
+    if (command == null || !CALLABLE.contains(command.fullName())) {
+      throw new CommandError("ERR CLUSTER CALL runs only " + String.join(", ", CALLABLE));
+    } else if (request.byteCount() > CALL_BYTES_MAX) {
+      throw new CommandError("ERR the command is too long");
+    }
+    Offload.toNode(request, cluster, knownNode(cluster, request, 2), 3);
+  }
 
   private static Node knownNode(Cluster cluster, Request request, int i) {
     Node node = cluster.view().topology().node(request.text(i));

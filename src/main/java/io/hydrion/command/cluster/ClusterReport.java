@@ -78,6 +78,8 @@ final class ClusterReport {
             Gives ranges of free slots to this node.
         BUMPEPOCH
             Returns the epoch of this node, which no other node has.
+        CALL <node-id> <command> [<arg> ...]
+            Runs a report, CLUSTER FAILOVER or CLUSTER LEAVE on another node.
         CONFIG [<json>]
             Returns or replaces the file that all nodes have in common.
         DELSLOTS <slot> [<slot> ...]

@@ -7,6 +7,8 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.metrics.MetricSink;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
@@ -18,8 +20,10 @@ import java.util.Set;
 /** INFO: the state and statistics of the server. */
 public final class InfoCommands {
   private final InfoSources sources;
+  private final MetricHistory history;
 
-  public InfoCommands(InfoSources sources) {
+  public InfoCommands(InfoSources sources, MetricHistory history) {
+    this.history = history;
     this.sources = sources;
   }
 
@@ -32,7 +36,35 @@ public final class InfoCommands {
             .complexity("O(1)")
             .summary("Returns information about the server, in sections.")
             .history("7.0.0", "takes several sections")
-            .run(this::info));
+            .run(this::info),
+        row(
+                "INFO.HISTORY",
+                -1,
+                "server",
+                "1.0.0",
+                LOADING | STALE,
+                "[SINCE unix-time-milliseconds]")
+            .acl("dangerous")
+            .tips("nondeterministic_output")
+            .complexity("O(N), N = samples")
+            .summary("Returns the traffic, latency and memory use of the last hour.")
+            .run(this::history),
+        row("INFO.WARNINGS", 1, "server", "1.0.0", LOADING | STALE, "")
+            .acl("dangerous")
+            .tips("nondeterministic_output")
+            .complexity("O(N), N = stores and replicas")
+            .summary("Returns what is wrong with the server, each problem with its remedy.")
+            .run(
+                (request, out) ->
+                    new HealthReport(sources, Authorization.visibleDatabases(request))
+                        .writeTo(out)));
+  }
+
+  private void history(Request request, RespWriter out) {
+    if (request.argc() != 1 && !(request.argc() == 3 && request.is(1, "since"))) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    history.writeTo(out, request.argc() == 1 ? Long.MIN_VALUE : request.integer(2));
   }
 
   private void info(Request request, RespWriter out) {

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.metrics.LatencyMonitor;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -11,6 +12,7 @@ import java.util.Map;
 final class LatencyReport {
   private static final int COLUMNS_MAX = 80;
   private static final int ROWS = 4;
+  private static final int RECENT_SECONDS = 300;
 
   private LatencyReport() {}
 
@@ -40,23 +42,53 @@ final class LatencyReport {
       text.append("; the worst took ").append(entry.getValue().maxMillis()).append(" ms.\n");
     }
     text.append("\nWhat to look at:\n\n");
-    if (all.containsKey("command") || all.containsKey("fast-command")) {
-      text.append("- SLOWLOG GET names the commands that took long; set slowlog-log-slower-than");
-      text.append(" low enough to catch them.\n");
-      text.append("- Commands that walk whole keyspaces or big values take time in proportion;");
-      text.append(" prefer SCAN and its kin to KEYS, SMEMBERS and HGETALL.\n");
-    }
-    if (all.containsKey("fast-command")) {
-      text.append("- Fast commands that are slow point at the machine or the collector: compare");
-      text.append(" the processors' load, swap, and the pauses in the collector's log.\n");
-    }
-    if (all.containsKey("expire-cycle")) {
-      text.append("- Many keys expire at the same time; spread their times by a random share.\n");
-    }
-    if (all.containsKey("eviction-cycle")) {
-      text.append("- Memory is at maxmemory and writes come faster than keys can be evicted.\n");
-    }
+    all.keySet().stream()
+        .flatMap(event -> advice(event).stream())
+        .distinct()
+        .forEach(advice -> text.append("- ").append(advice).append('\n'));
     return text.toString();
+  }
+
+  private static List<String> advice(String event) {
+    String slowLog =
+        "SLOWLOG GET names the commands that took long; set slowlog-log-slower-than low enough to"
+            + " catch them.";
+    String walks =
+        "Commands that walk whole keyspaces or big values take time in proportion; prefer SCAN and"
+            + " its kin to KEYS, SMEMBERS and HGETALL.";
+    return switch (event) {
+      case "command" -> List.of(slowLog, walks);
+      case "fast-command" ->
+          List.of(
+              slowLog,
+              walks,
+              "Fast commands that are slow point at the machine or the collector: compare the"
+                  + " processors' load, swap, and the pauses in the collector's log.");
+      case "expire-cycle" ->
+          List.of("Many keys expire at the same time; spread their times by a random share.");
+      case "eviction-cycle" ->
+          List.of("Memory is at maxmemory and writes come faster than keys can be evicted.");
+      default -> List.of();
+    };
+  }
+
+  /** The events that have had a delay in the last minutes. */
+  static List<HealthWarning> warnings(ServerContext context) {
+    List<HealthWarning> found = new ArrayList<>();
+    long now = context.clock().millis() / 1000;
+    for (var entry : context.telemetry().latency().all().entrySet()) {
+      LatencyMonitor.Sample last = entry.getValue().samples().getLast();
+      if (now - last.seconds() < RECENT_SECONDS) {
+        List<String> advice = advice(entry.getKey());
+        found.add(
+            HealthWarning.warning(
+                "latency",
+                "The event %s took %s ms, %s ago."
+                    .formatted(entry.getKey(), last.millis(), age(now - last.seconds())),
+                advice.isEmpty() ? "LATENCY DOCTOR tells more." : String.join(" ", advice)));
+      }
+    }
+    return found;
   }
 
   /**

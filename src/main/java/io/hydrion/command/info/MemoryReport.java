@@ -1,7 +1,11 @@
 package io.hydrion.command.info;
 
+import static io.hydrion.command.info.HealthWarning.critical;
+import static io.hydrion.command.info.HealthWarning.warning;
 import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
@@ -107,64 +111,92 @@ public final class MemoryReport {
           + MemoryStats.human(SMALL_BYTES)
           + " is in use.\n";
     }
-    List<String> findings = new ArrayList<>();
+    List<String> findings =
+        warnings(sources, memory).stream()
+            .map(each -> each.problem() + " " + each.remedy())
+            .toList();
+    if (findings.isEmpty()) {
+      return "Nothing unusual about this server's memory.\n";
+    }
+    return "This may deserve attention:\n\n * " + String.join("\n * ", findings) + "\n";
+  }
+
+  /** The findings of MEMORY DOCTOR. */
+  static List<HealthWarning> warnings(InfoSources sources, MemoryStats memory) {
+    List<HealthWarning> findings = new ArrayList<>();
     if (memory.fragmentation() > 1.25 && memory.active() - memory.used() > NOTABLE_BYTES) {
       findings.add(
-          String.format(
-              Locale.ROOT,
-              "Keys and values take %.2f times their size. %s",
-              memory.fragmentation(),
+          warning(
+              "memory-fragmented",
+              String.format(
+                  Locale.ROOT,
+                  "Keys and values take %.2f times their size.",
+                  memory.fragmentation()),
               sources.reclaimer().isDefragmenting()
                   ? "Defragmentation is under way."
                   : "A snapshot may hold old values, or a script may hold up defragmentation."));
     }
     if (memory.rss() > 2 * memory.resident() + PROCESS_BYTES) {
       findings.add(
-          "The process takes "
-              + MemoryStats.human(memory.rss())
-              + ", far more than the "
-              + MemoryStats.human(memory.used())
-              + " in use. Free memory goes back within seconds, or with MEMORY PURGE; in an"
-              + " embedded server the host's JVM decides.");
+          warning(
+              "process-large",
+              "The process takes %s, far more than the %s in use."
+                  .formatted(MemoryStats.human(memory.rss()), MemoryStats.human(memory.used())),
+              "Free memory goes back within seconds, or with MEMORY PURGE; in an embedded server"
+                  + " the host's JVM decides."));
     }
-    if (memory.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
+    if (memory.clients() > SMALL_BYTES
+        && memory.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
       findings.add(
-          "Clients' buffers take "
-              + MemoryStats.human(memory.clients())
-              + ", more than 200 KB each: some client does not read its replies, or sends very"
-              + " large commands. CLIENT LIST shows which.");
+          warning(
+              "client-buffers",
+              "Clients' buffers take "
+                  + MemoryStats.human(memory.clients())
+                  + ", more than 200 KB each: some client does not read its replies, or sends very"
+                  + " large commands.",
+              "CLIENT LIST shows which."));
     }
     long limit = sources.context().budget().limit();
     long maxmemory = sources.context().settings().get(MAXMEMORY);
     if (Long.compareUnsigned(maxmemory, limit) > 0) {
       findings.add(
-          "maxmemory is more than this machine or heap has room for. The limit in force is "
-              + MemoryStats.human(limit)
-              + ".");
-    } else if (maxmemory == 0 && memory.used() > limit / 5 * 4) {
+          warning(
+              "maxmemory-too-high",
+              "maxmemory is more than this machine or heap has room for. The limit in force is "
+                  + MemoryStats.human(limit)
+                  + ".",
+              "Lower it, or add memory."));
+    } else if ((maxmemory == 0
+            || sources.context().settings().get(MAXMEMORY_POLICY) == MaxmemoryPolicy.NOEVICTION)
+        && memory.used() > limit / 5 * 4
+        && sources.eviction().admitsWrites(0)) {
       findings.add(
-          "Writes will be refused at "
-              + MemoryStats.human(limit)
-              + ", and over four fifths of that are in use. Set maxmemory and an eviction policy,"
-              + " or add memory.");
+          warning(
+              "memory-near-limit",
+              "Writes will be refused at "
+                  + MemoryStats.human(limit)
+                  + ", and over four fifths of that are in use.",
+              "Set maxmemory and an eviction policy, or add memory."));
     }
     for (Part part : Part.values()) {
       long bytes = sources.context().budget().bytes(part);
       if (part != Part.KEYS && bytes > Math.max(SMALL_BYTES, limit / 4)) {
         findings.add(
-            label(part)
-                + " in MEMORY STATS is "
-                + MemoryStats.human(bytes)
-                + ", more than a quarter of the limit.");
+            warning(
+                "memory-part-large",
+                "%s in MEMORY STATS is %s, more than a quarter of the limit."
+                    .formatted(label(part), MemoryStats.human(bytes)),
+                "Reduce that part, or raise maxmemory."));
       }
     }
     if (!sources.eviction().admitsWrites(0)) {
-      findings.add("Memory is at its limit and nothing may be evicted, so writes are refused.");
+      findings.add(
+          critical(
+              "memory-full",
+              "Memory is at its limit and nothing may be evicted, so writes are refused.",
+              "Delete keys, raise maxmemory, or set a maxmemory-policy that evicts."));
     }
-    if (findings.isEmpty()) {
-      return "Nothing unusual about this server's memory.\n";
-    }
-    return "This may deserve attention:\n\n * " + String.join("\n * ", findings) + "\n";
+    return findings;
   }
 
   static String allocator(InfoSources sources) {

@@ -11,6 +11,7 @@ import io.hydrion.cluster.SharedState;
 import io.hydrion.command.Help;
 import io.hydrion.command.Offload;
 import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** CONFIG: the configuration at runtime. */
@@ -32,6 +34,8 @@ public final class ConfigCommands {
           Returns the parameters that match a glob pattern.
       SET <directive> <value>
           Changes a parameter.
+      SOURCES <pattern>
+          Tells where the values of the parameters that match a glob pattern come from.
       RESETSTAT
           Resets the statistics of INFO.
       REWRITE
@@ -98,6 +102,16 @@ public final class ConfigCommands {
         .summary("Changes parameters at runtime, either all or none of them.")
         .history("7.0.0", "takes several parameters")
         .run(this::set);
+    container
+        .sub(
+            "SOURCES",
+            -3,
+            "8.0.0",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "parameter=<parameter> [...]")
+        .complexity("O(N), N = parameters")
+        .summary("Tells where the values of the parameters that match the patterns come from.")
+        .run(ConfigCommands::sources);
     return container;
   }
 
@@ -113,6 +127,27 @@ public final class ConfigCommands {
     List<String> found = request.settings().get(arguments(request));
     out.map(found.size() / 2);
     found.forEach(text -> out.bulk(ConfigText.toByteString(text)));
+  }
+
+  /** Without the values, which a user who may not run CONFIG GET must not see. */
+  private static void sources(Request request, RespWriter out) {
+    List<Settings.Source> found = request.settings().sources(arguments(request));
+    out.array(found.size());
+    for (Settings.Source each : found) {
+      out.map(5);
+      Stream.of(
+              "name",
+              each.name(),
+              "source",
+              each.source(),
+              "location",
+              each.location(),
+              "default",
+              each.defaultValue(),
+              "mutable")
+          .forEach(text -> out.bulk(ConfigText.toByteString(text)));
+      out.integer(each.isMutable() ? 1 : 0);
+    }
   }
 
   private void resetStat(Request request, RespWriter out) {

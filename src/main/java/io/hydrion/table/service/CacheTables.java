@@ -3,6 +3,7 @@ package io.hydrion.table.service;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.command.KeyWalk;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -180,7 +181,7 @@ final class CacheTables {
       long cursor = 0;
       do {
         query.check();
-        Node other = otherOwner(scan.slotOf(cursor));
+        Node other = otherOwner(scan.walk.slotOf(cursor));
         Page page = other == null ? scan.read(cursor, memory) : ask(other, cursor, memory);
         page.rows().forEach(to);
         memory.releaseAll();
@@ -190,12 +191,14 @@ final class CacheTables {
 
     /** Fails early, since the proxy of another node repeats a command after TRYAGAIN. */
     private void checkSlots() {
-      for (int slot = scan.firstSlot(); nodes != null && slot <= scan.lastSlot(); slot++) {
+      for (int slot = scan.walk.firstSlot();
+          nodes != null && slot <= scan.walk.lastSlot();
+          slot++) {
         Topology topology = nodes.view().topology();
         if (!(topology.owner(slot) instanceof Node owner) || owner.hasFailed()) {
           throw TableException.refused(Cluster.DOWN);
         } else if (topology.target(slot) != null) {
-          throw TableException.refused(KeyScan.MOVING);
+          throw TableException.refused(KeyWalk.MOVING);
         }
       }
     }

@@ -15,7 +15,9 @@ import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -81,7 +83,27 @@ public final class ClusterRoutes implements Routes {
         .put("quorumTolerance", health.quorumTolerance())
         .put("shards", shards)
         .put("members", members)
+        .put("moves", moves(topology))
         .put("problems", health.problems());
+  }
+
+  /** How many slots are on their way from one node to another. */
+  private static JsonArray moves(Topology topology) {
+    Map<List<String>, Integer> counts = new LinkedHashMap<>();
+    for (Map.Entry<Integer, String> move : topology.moves().entrySet()) {
+      if (topology.owner(move.getKey()) instanceof Node owner) {
+        counts.merge(List.of(owner.id(), move.getValue()), 1, Integer::sum);
+      }
+    }
+    JsonArray moves = new JsonArray();
+    counts.forEach(
+        (way, slots) ->
+            moves.add(
+                new JsonObject()
+                    .put("from", way.getFirst())
+                    .put("to", way.getLast())
+                    .put("slots", slots)));
+    return moves;
   }
 
   private static JsonObject member(Node node) {

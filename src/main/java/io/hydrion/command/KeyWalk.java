@@ -1,0 +1,255 @@
+package io.hydrion.command;
+
+import io.hydrion.acl.Denial;
+import io.hydrion.acl.User;
+import io.hydrion.cluster.Cluster;
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.WordArguments;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.ColdKeys;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import io.hydrion.util.Slots;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Walks the keys of this node that match a pattern and that a client may read, a page at a time,
+ * and changes nothing about them. It meets no key twice, and each that exists throughout once. Used
+ * by one thread at a time.
+ */
+public final class KeyWalk {
+  public static final String MOVING = "TRYAGAIN Slots are moving, or not served";
+
+  /** How many units of work are done under a lock. A bucket and a key each count as 1. */
+  public static final int STEP = 512;
+
+  /** So many bytes are a unit of work. */
+  public static final int BYTES_A_UNIT = 256;
+
+  /** The units of work for reading from the disk. */
+  public static final int DISK_READ = 64;
+
+  /*
+   * A cursor is the slot, above it 32 bits for the bucket, and above those a hash of the seed:
+   * a bucket means nothing to another node, or after a restart.
+   */
+  private static final int SLOT_BITS = 14;
+  private static final int MARK_SHIFT = SLOT_BITS + Integer.SIZE;
+
+  /** About how long a thread that waits for a lock needs to wake up and take it. */
+  private static final long HANDOVER_NANOS = 100_000;
+
+  private final MatchPattern pattern = new MatchPattern();
+  private final Keyspace keyspace;
+  private final int database;
+  private final Clock clock;
+  private final @Nullable Cluster cluster;
+  private final @Nullable User user;
+  private final CommandSpec permission;
+  private final long mark;
+
+  /**
+   * Checks the client's permissions. It needs SCAN, which tells as much as a cursor does.
+   *
+   * @param command a key is left out unless the user may run this command on it
+   */
+  public KeyWalk(Request request, byte[] glob, String command, @Nullable Cluster cluster) {
+    this.cluster = cluster;
+    pattern.set(glob, 0, glob.length);
+    keyspace = request.keyspace();
+    database = request.db().index();
+    clock = request.clock();
+    user = limitedUser(request);
+    require(request, "scan");
+    require(request, command);
+    permission = command(request, command);
+    mark = (SeededHash.of(Bytes.EMPTY, 0, 0, keyspace.seed()) >>> (MARK_SHIFT + 1)) | 1;
+  }
+
+  private static @Nullable User limitedUser(Request request) {
+    return request.session().isLimited() ? request.session().account() : null;
+  }
+
+  private static CommandSpec command(Request request, String name) {
+    return Objects.requireNonNull(request.worker().context().commands().findByOriginalName(name));
+  }
+
+  /** Fails unless the client may run a command, at least on some keys. */
+  public static void require(Request request, String name) {
+    Arguments call = new WordArguments(List.of(name, "0"));
+    User user = limitedUser(request);
+    if (user != null
+        && user.check(command(request, name), call, request.db().index()) instanceof Denial denial
+        && denial.reason() != Denial.Reason.KEY) {
+      throw new CommandError("NOPERM " + denial.describe(user.name(), name, ""));
+    }
+  }
+
+  public int firstSlot() {
+    return Math.max(0, pattern.slotOfTag());
+  }
+
+  public int lastSlot() {
+    return pattern.slotOfTag() < 0 ? Slots.COUNT - 1 : pattern.slotOfTag();
+  }
+
+  /** The slot at which a cursor continues. */
+  public int slotOf(long cursor) {
+    return Math.max(firstSlot(), (int) cursor & (Slots.COUNT - 1));
+  }
+
+  /** What reads the keys of one page. */
+  public abstract static class Reader {
+    private long work;
+    private long now;
+
+    /** Gets a key under its lock; it may not {@linkplain Partition#withValue have its value}. */
+    protected abstract void visit(Partition partition, Entry key);
+
+    /** Whether the page has to end after this step. */
+    protected boolean isFull() {
+      return false;
+    }
+
+    /** Counts units of work besides those of the walk. */
+    protected final void addWork(long units) {
+      work += units;
+    }
+
+    /** The time at which the current key has not expired, in ms. */
+    protected final long now() {
+      return now;
+    }
+  }
+
+  /**
+   * Reads the page at a cursor, which ends before any slot that this node does not serve. The
+   * caller holds no lock.
+   *
+   * @param work the page ends with the step that reaches so many units
+   * @return the cursor with which to continue; 0: this is the end
+   */
+  public long read(long cursor, long work, Reader reader) {
+    Position at = new Position(cursor, reader);
+    if (!serves(at.slot) || (at.bucket != 0 && cursor >>> MARK_SHIFT != mark)) {
+      throw new CommandError(MOVING);
+    }
+    while (reader.work < work && !reader.isFull() && at.goesOn()) {
+      int slot = at.slot;
+      try {
+        keyspace.underLock(slot, at::step);
+      } catch (TierException e) {
+        throw new CommandError(String.valueOf(e.getMessage()));
+      }
+      if (keyspace.shardOfSlot(slot).isContended()) { // the lock is not fair
+        LockSupport.parkNanos(HANDOVER_NANOS);
+      }
+    }
+    return at.slot > at.last ? 0 : (mark << MARK_SHIFT) | (at.bucket << SLOT_BITS) | at.slot;
+  }
+
+  /** Under the slot's lock, this means that all its keys are here. */
+  private boolean serves(int slot) {
+    return cluster == null || (cluster.view().serves(slot) && cluster.hasMajority());
+  }
+
+  /** How far a page has come. */
+  private final class Position {
+    final Reader reader;
+    final int last = lastSlot();
+    int slot;
+    long bucket;
+
+    Position(long cursor, Reader reader) {
+      this.reader = reader;
+      slot = slotOf(cursor);
+      bucket = Integer.toUnsignedLong((int) (cursor >>> SLOT_BITS));
+    }
+
+    boolean goesOn() {
+      return slot <= last && serves(slot);
+    }
+
+    void step() {
+      int shard = keyspace.shardIndexOfSlot(slot);
+      Partition partition = keyspace.shard(shard).partition(database);
+      Entry entry = new Entry();
+      Partition.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
+      reader.now = clock.millis();
+      for (long until = reader.work + STEP;
+          reader.work < until && goesOn() && keyspace.shardIndexOfSlot(slot) == shard;
+          reader.work++) {
+        if (partition == null || partition.slotSize(slot) == 0) {
+          bucket = 0;
+        } else {
+          boolean readsDisk = partition.cold() instanceof ColdKeys cold && cold.absent() > 0;
+          reader.work += readsDisk ? DISK_READ : 0;
+          bucket = partition.scanOnce(slot, bucket, entry, visitor);
+        }
+        slot += bucket == 0 ? 1 : 0;
+      }
+    }
+
+    private void visit(Partition partition, Entry key) {
+      reader.work += 1 + key.keyLength() / BYTES_A_UNIT;
+      if (key.expireAt() > reader.now
+          && pattern.matches(key.keyBytes(), key.keyOffset(), key.keyLength())
+          && (user == null || user.check(permission, new KeyCall(key), database) == null)) {
+        reader.visit(partition, key);
+      }
+    }
+  }
+
+  /** A call whose only argument is a key. */
+  private record KeyCall(Entry key) implements Arguments {
+    @Override
+    public byte[] bytes() {
+      return key.keyBytes();
+    }
+
+    @Override
+    public int offset(int i) {
+      return key.keyOffset();
+    }
+
+    @Override
+    public int length(int i) {
+      return key.keyLength();
+    }
+
+    @Override
+    public int argc() {
+      return 2;
+    }
+
+    @Override
+    public boolean is(int i, String word) {
+      return Bytes.equalIgnoreCase(bytes(), offset(i), length(i), word);
+    }
+
+    @Override
+    public boolean isLong(int i) {
+      return Bytes.isLong(bytes(), offset(i), length(i));
+    }
+
+    @Override
+    public long longAt(int i) {
+      return Bytes.parseLong(bytes(), offset(i), length(i));
+    }
+
+    @Override
+    public boolean isRedacted(int i) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,210 @@
+package io.hydrion.command.info;
+
+import static io.hydrion.command.info.HealthWarning.critical;
+import static io.hydrion.command.info.HealthWarning.warning;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MIN_REPLICAS_MAX_LAG;
+import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.PrimaryLink;
+import io.hydrion.replication.Replica;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.tier.DiskTier;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.table.gpu.GpuStatus;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.IntPredicate;
+
+/** The reply of INFO.WARNINGS: what is wrong with this server now, and what to do about it. */
+final class HealthReport {
+  private static final String REPAIR_DISK =
+      "Make room on the disk or repair it. The server's log has the error.";
+
+  /** A replica acknowledges once a second. */
+  private static final long SILENT_MILLIS = 10_000;
+
+  private final List<HealthWarning> found = new ArrayList<>();
+  private final InfoSources sources;
+  private final ServerContext context;
+
+  /**
+   * Looks for problems.
+   *
+   * @param isVisible the databases whose stores may be named
+   */
+  HealthReport(InfoSources sources, IntPredicate isVisible) {
+    this.sources = sources;
+    context = sources.context();
+    files();
+    replication();
+    if (sources.cluster().get() instanceof Cluster cluster) {
+      cluster(cluster);
+    }
+    found.addAll(MemoryReport.warnings(sources, MemoryStats.of(sources)));
+    context.keyspace().stores().all().stream()
+        .filter(store -> isVisible.test(store.database()))
+        .forEach(this::store);
+    found.addAll(LatencyReport.warnings(context));
+    resources();
+    found.sort(Comparator.comparing(warning -> !warning.isCritical()));
+  }
+
+  private void files() {
+    if (sources.persistence().loading().isRunning()) {
+      found.add(
+          critical(
+              "loading",
+              "The server is loading its data, and refuses most commands.",
+              "Wait. INFO persistence shows the progress."));
+    }
+    AppendLogService log = sources.persistence().durability();
+    if (log.failure() instanceof LogFailure failure) {
+      String problem = "The append log cannot be written: " + failure.text() + ".";
+      found.add(critical("log-failed", problem, REPAIR_DISK));
+    }
+    if (!sources.persistence().rdbSaver().stats().lastWorked()) {
+      String remedy = REPAIR_DISK + " Then run BGSAVE.";
+      found.add(critical("save-failed", "The last snapshot has failed.", remedy));
+    }
+    if (!log.aofRewriter().stats().lastWorked()) {
+      String problem = "The last rewrite of the append log has failed, so the log keeps growing.";
+      found.add(warning("rewrite-failed", problem, REPAIR_DISK + " Then run BGREWRITEAOF."));
+    }
+    if (sources.areEventsDamaged().getAsBoolean()) {
+      found.add(
+          critical(
+              "events-damaged",
+              "Files of the event store are damaged.",
+              "The server's log names them. Restore them from a replica or a backup."));
+    } else if (!sources.areEventsWritable().getAsBoolean()) {
+      found.add(critical("events-failed", "Events cannot be written.", REPAIR_DISK));
+    }
+    if (!context.audit().status().isWritable()) {
+      found.add(critical("audit-failed", "The audit log cannot be written.", REPAIR_DISK));
+    }
+  }
+
+  private void replication() {
+    Settings settings = context.settings();
+    PrimaryLink link = sources.replication().link();
+    if (link != null && !link.isUp()) {
+      found.add(
+          critical(
+              "primary-down",
+              "This replica does not follow its primary %s:%s, so its data may be old."
+                  .formatted(link.host(), link.port()),
+              "Wait if a full sync is under way. Otherwise check that the primary runs, and"
+                  + " accepts this replica's login."));
+    }
+    if (link == null
+        && settings.get(MIN_REPLICAS_MAX_LAG) > 0
+        && sources.replication().replicas().good() < settings.get(MIN_REPLICAS_TO_WRITE)) {
+      found.add(
+          critical(
+              "replicas-missing",
+              "Fewer replicas are up to date than min-replicas-to-write, so writes are refused.",
+              "Start the replicas that are down, or lower that setting."));
+    }
+    for (Replica replica : sources.replication().replicas().connected()) {
+      long silent = context.clock().millis() - replica.lastContactMillis();
+      if (replica.isOnline() && silent >= SILENT_MILLIS) {
+        found.add(
+            warning(
+                "replica-silent",
+                "The replica %s:%s has acknowledged nothing for %s seconds."
+                    .formatted(replica.address(), replica.port(), silent / 1000),
+                "Check its load, its disk and the network."));
+      }
+    }
+  }
+
+  private void cluster(Cluster cluster) {
+    ClusterHealth health = cluster.quorum().health();
+    if (!cluster.isUp()) {
+      found.add(
+          critical(
+              "cluster-down",
+              "The cluster is down: some slots are not served, or this node lacks a majority.",
+              "Start the nodes that are down."));
+    }
+    health.problems().forEach(problem -> found.add(warning("cluster-problem", problem, "")));
+    if (!health.leader().isEmpty() && health.quorumTolerance() == 0) {
+      found.add(
+          warning(
+              "quorum-at-risk",
+              "If one more voter fails, the cluster has no majority.",
+              "Start the nodes that are down, or add nodes until there are three."));
+    }
+    if (health.shardTolerance().containsValue(0)) {
+      found.add(
+          warning(
+              "shard-at-risk",
+              "A shard has no replica in sync. If its primary fails, its keys are not served.",
+              "Start its replicas, or add a node."));
+    }
+  }
+
+  private void store(NamedStore store) {
+    String name = store.definition().name();
+    TierException failure =
+        store.tierFailure() == null && store.isTiered() && store.tier() instanceof DiskTier disk
+            ? disk.readFailure()
+            : store.tierFailure();
+    if (failure != null) {
+      String problem = "The disk of the store " + name + " fails: " + failure.getMessage();
+      found.add(critical("tier-failed", problem, REPAIR_DISK));
+    } else if (store.refusal() != null) {
+      found.add(
+          critical(
+              "store-full",
+              "The store " + name + " is full and may evict nothing, so its writes are refused.",
+              "Delete keys, or raise its limit or change its policy with STORE.ALTER."));
+    }
+  }
+
+  private void resources() {
+    int clients = context.sessions().size();
+    long most = context.settings().get(MAXCLIENTS);
+    if (10L * clients >= 9 * most) {
+      found.add(
+          warning(
+              "clients-near-limit",
+              clients + " of " + most + " connections are in use.",
+              "Look for leaked connections with CLIENT LIST, or raise maxclients."));
+    }
+    GpuStatus gpu = sources.gpu().get();
+    if (gpu.state() == GpuStatus.State.FAILED) {
+      found.add(
+          warning(
+              "gpu-failed",
+              "The GPU has been turned off, so queries run on the CPU: " + gpu.reason(),
+              "Check the device and its driver, and restart the server."));
+    }
+  }
+
+  void writeTo(RespWriter out) {
+    out.array(found.size());
+    for (HealthWarning warning : found) {
+      out.map(4);
+      out.bulk("id");
+      out.bulk(warning.id());
+      out.bulk("severity");
+      out.bulk(warning.isCritical() ? "critical" : "warning");
+      out.bulk("problem");
+      out.bulk(Bytes.utf8(Printable.line(warning.problem())));
+      out.bulk("remedy");
+      out.bulk(warning.remedy());
+    }
+  }
+}

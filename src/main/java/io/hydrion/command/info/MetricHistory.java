@@ -1,0 +1,173 @@
+package io.hydrion.command.info;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.metrics.LatencyHistogram;
+import io.hydrion.metrics.StatsCollector;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Replica;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.IntStream;
+
+/** The main figures of the last hour, for INFO.HISTORY (decision 166). Thread-safe. */
+public final class MetricHistory {
+  public static final int PERIOD_MILLIS = 2000;
+
+  static final int SAMPLES_MAX = 3_600_000 / PERIOD_MILLIS;
+
+  /** Stands for a figure that a sample does not have. */
+  private static final long NONE = -1;
+
+  /** The figures of a sample. In lower case, a constant is the name in the reply. */
+  private enum Column {
+    TIME,
+    MILLIS,
+    COMMANDS,
+    HITS,
+    MISSES,
+    EVICTED,
+    EXPIRED,
+    ERRORS,
+    NET_IN,
+    NET_OUT,
+    P50_NS,
+    P99_NS,
+    CLIENTS,
+    KEYS,
+    MEMORY_LIMIT,
+    MEMORY_KEYS,
+    MEMORY_REPLICATION,
+    MEMORY_CLIENTS,
+    MEMORY_QUERIES,
+    MEMORY_EVENTS,
+    MEMORY_OTHER,
+    LAG_BYTES
+  }
+
+  /** A number for each column. */
+  @SuppressWarnings("EnumOrdinal") // an EnumMap would box them
+  private static final class Sample {
+    private final long[] values = new long[Column.values().length];
+
+    long get(Column column) {
+      return values[column.ordinal()];
+    }
+
+    void set(Column column, long value) {
+      values[column.ordinal()] = value;
+    }
+  }
+
+  private final InfoSources sources;
+  private final Deque<Sample> samples = new ArrayDeque<>();
+
+  /** What the counters were at the last sample. */
+  private final Sample counters = new Sample();
+
+  private LatencyHistogram latencies = LatencyHistogram.EMPTY;
+
+  public MetricHistory(InfoSources sources) {
+    this.sources = sources;
+  }
+
+  /** Adds a sample of what has happened since the last one. */
+  public synchronized void sample() {
+    ServerContext context = sources.context();
+    Sample sample = new Sample();
+    long now = context.clock().millis();
+    sample.set(Column.TIME, now);
+    count(sample, Column.MILLIS, sources.metrics().uptimeMillis(context.clock().nanos()));
+    traffic(sample, context.telemetry().counters());
+    count(sample, Column.EVICTED, sources.eviction().evictedKeys());
+    count(sample, Column.ERRORS, context.telemetry().errors().total());
+    sample.set(Column.CLIENTS, context.sessions().size());
+    sample.set(
+        Column.KEYS,
+        IntStream.range(0, context.keyspace().databases())
+            .mapToLong(context.keyspace()::size)
+            .sum());
+    memory(sample, context.budget());
+    sample.set(Column.LAG_BYTES, lag());
+    while (!samples.isEmpty() && samples.getLast().get(Column.TIME) >= now) {
+      samples.removeLast(); // the clock has been set back
+    }
+    if (samples.size() == SAMPLES_MAX) {
+      samples.removeFirst();
+    }
+    samples.addLast(sample);
+  }
+
+  /** Notes by how much a counter has grown. One that has shrunk has been reset. */
+  private void count(Sample sample, Column column, long total) {
+    long before = counters.get(column);
+    sample.set(column, total < before ? total : total - before);
+    counters.set(column, total);
+  }
+
+  private void traffic(Sample sample, StatsCollector stats) {
+    count(sample, Column.COMMANDS, stats.sinceStart(thread -> thread.commands));
+    count(sample, Column.HITS, stats.sinceStart(thread -> thread.keyspaceHits));
+    count(sample, Column.MISSES, stats.sinceStart(thread -> thread.keyspaceMisses));
+    count(sample, Column.EXPIRED, stats.sinceStart(thread -> thread.expiredKeys));
+    count(sample, Column.NET_IN, stats.sinceStart(thread -> thread.netInputBytes));
+    count(sample, Column.NET_OUT, stats.sinceStart(thread -> thread.netOutputBytes));
+    LatencyHistogram recent = LatencyHistogram.EMPTY;
+    if (sample.get(Column.COMMANDS) > 0) {
+      LatencyHistogram before = latencies;
+      latencies = stats.latenciesSinceStart();
+      recent = latencies.minus(before);
+    }
+    sample.set(Column.P50_NS, recent.total() > 0 ? recent.percentileNs(50) : NONE);
+    sample.set(Column.P99_NS, recent.total() > 0 ? recent.percentileNs(99) : NONE);
+  }
+
+  private static void memory(Sample sample, MemoryBudget budget) {
+    sample.set(Column.MEMORY_LIMIT, budget.limit());
+    for (Part part : Part.values()) {
+      Column column =
+          switch (part) {
+            case KEYS -> Column.MEMORY_KEYS;
+            case BACKLOG, REPLICAS -> Column.MEMORY_REPLICATION;
+            case CLIENTS, HTTP, UNAUTHENTICATED, WAITING -> Column.MEMORY_CLIENTS;
+            case QUERIES -> Column.MEMORY_QUERIES;
+            case EVENTS, APPENDS -> Column.MEMORY_EVENTS;
+            default -> Column.MEMORY_OTHER;
+          };
+      sample.set(column, sample.get(column) + budget.bytes(part));
+    }
+  }
+
+  private long lag() {
+    long offset = sources.replication().history().offset();
+    return sources.replication().replicas().connected().stream()
+        .filter(Replica::isOnline)
+        .mapToLong(replica -> Math.max(0, offset - replica.acknowledged()))
+        .max()
+        .orElse(NONE);
+  }
+
+  private synchronized List<Sample> after(long millis) {
+    return samples.stream().filter(sample -> sample.get(Column.TIME) > millis).toList();
+  }
+
+  /** Writes the samples that are later than a time, by column. */
+  void writeTo(RespWriter out, long sinceMillis) {
+    List<Sample> shown = after(sinceMillis);
+    out.map(Column.values().length);
+    for (Column column : Column.values()) {
+      out.bulk(column.name().toLowerCase(Locale.ROOT));
+      out.array(shown.size());
+      for (Sample sample : shown) {
+        if (sample.get(column) == NONE) {
+          out.nil();
+        } else {
+          out.integer(sample.get(column));
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
+import static io.hydrion.commandspec.CommandFlags.NO_MULTI;
+import static io.hydrion.commandspec.CommandFlags.READONLY;
+import static io.hydrion.commandspec.CommandFlags.SKIP_SLOWLOG;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.command.KeyWalk;
+import io.hydrion.command.Offload;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import io.hydrion.util.Slots;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** KEYS.TREE: counts and sizes of keys by prefix, a page at a time (decision 165). */
+public final class KeyTreeCommand {
+  private static final int LIMIT_MAX = 1000;
+  private static final int COUNT_DEFAULT = 50_000;
+  private static final int COUNT_MAX = 1_000_000;
+  private static final int DELIMITER_MAX = 16;
+
+  /** A key comes with about one bucket. */
+  private static final int WORK_A_KEY = 2;
+
+  private final Supplier<@Nullable Cluster> currentCluster;
+
+  /** One page at a time: however many clients ask, they take one core and one page's memory. */
+  private final Semaphore turn = new Semaphore(1, true);
+
+  public KeyTreeCommand(Supplier<@Nullable Cluster> currentCluster) {
+    this.currentCluster = currentCluster;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "KEYS.TREE",
+                -2,
+                "generic",
+                "1.0.0",
+                READONLY | NOSCRIPT | NO_MULTI | SKIP_SLOWLOG,
+                "cursor [PREFIX prefix] [DELIMITER delimiter] [MATCH pattern] [TYPE type]"
+                    + " [SORTBY order] [LIMIT limit:integer] [COUNT count]")
+            .tips("nondeterministic_output")
+            .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .summary("Adds up the number and size of keys by prefix, and lists the top keys.")
+            .run(this::tree));
+  }
+
+  private void tree(Request request, RespWriter out) {
+    if (!request.isLong(1) || request.longAt(1) < 0) {
+      throw new CommandError("ERR invalid cursor");
+    } else if (request.argc() % 2 != 0) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    KeyTree.Options options = new KeyTree.Options();
+    byte[] glob = {'*'};
+    int count = COUNT_DEFAULT;
+    for (int i = 3; i < request.argc(); i += 2) {
+      if (request.is(i - 1, "prefix")) {
+        options.prefix = bytes(request, i, KeyTree.NAME_MAX);
+      } else if (request.is(i - 1, "delimiter")) {
+        options.delimiter = bytes(request, i, DELIMITER_MAX);
+      } else if (request.is(i - 1, "match")) {
+        glob = bytes(request, i, KeyTree.NAME_MAX);
+      } else if (request.is(i - 1, "type")) {
+        options.type = request.text(i, KeyTree.NAME_MAX);
+      } else if (request.is(i - 1, "sortby")) {
+        options.order = order(request, i);
+      } else if (request.is(i - 1, "limit")) {
+        options.limit = number(request, i, 0, LIMIT_MAX);
+      } else if (request.is(i - 1, "count")) {
+        count = number(request, i, 1, COUNT_MAX);
+      } else {
+        throw new CommandError(Errors.SYNTAX);
+      }
+    }
+    long cursor = request.longAt(1);
+    Cluster cluster = currentCluster.get();
+    KeyWalk walk = new KeyWalk(request, glob, "pttl", cluster);
+    if (cluster != null && request.session().peer() != Session.Peer.NODE) {
+      if (!(cluster.view().topology().owner(walk.slotOf(cursor)) instanceof Node owner)
+          || owner.hasFailed()) {
+        throw new CommandError(Cluster.DOWN);
+      } else if (!cluster.view().isSelf(owner)) {
+        Offload.toNode(request, cluster, owner, 0);
+        return;
+      }
+    }
+    Page page = new Page(walk, options, cursor, count);
+    request.await(page::read, (again, reply) -> page.writeTo(reply), page::end);
+  }
+
+  private static byte[] bytes(Request request, int i, int most) {
+    if (request.length(i) > most) {
+      throw new CommandError("ERR " + request.text(i - 1) + " is longer than " + most + " bytes");
+    }
+    return request.copy(i);
+  }
+
+  private static int number(Request request, int i, int least, int most) {
+    long value = request.integer(i);
+    if (value < least || value > most) {
+      throw new CommandError(
+          "ERR " + request.text(i - 1) + " must be between " + least + " and " + most);
+    }
+    return (int) value;
+  }
+
+  private static KeyTree.Order order(Request request, int i) {
+    return Arrays.stream(KeyTree.Order.values())
+        .filter(order -> order.name().equalsIgnoreCase(request.text(i, DELIMITER_MAX)))
+        .findFirst()
+        .orElseThrow(() -> new CommandError("ERR SORTBY must be NAME, BYTES or TTL"));
+  }
+
+  /** One call. It belongs to the thread that its client waits for. */
+  private final class Page {
+    private final KeyWalk walk;
+    private final KeyTree tree;
+    private final long work;
+    private long cursor;
+    private @Nullable String error;
+    private boolean hasTurn;
+
+    Page(KeyWalk walk, KeyTree.Options options, long cursor, int count) {
+      this.walk = walk;
+      this.cursor = cursor;
+      tree = new KeyTree(options);
+      work = (long) WORK_A_KEY * count;
+    }
+
+    void read() {
+      try {
+        turn.acquire();
+        hasTurn = true;
+        cursor = walk.read(cursor, work, tree);
+      } catch (CommandError e) {
+        error = e.getMessage();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        error = Offload.INTERRUPTED;
+      }
+    }
+
+    void writeTo(RespWriter out) {
+      if (error != null) {
+        throw new CommandError(error);
+      }
+      tree.writeTo(out, cursor, cursor == 0 ? Slots.COUNT : walk.slotOf(cursor));
+    }
+
+    void end() {
+      turn.release(hasTurn ? 1 : 0);
+    }
+  }
+}
