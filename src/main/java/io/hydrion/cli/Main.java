@@ -49,6 +49,7 @@ public final class Main {
     PrintStream out = System.out;
     Tool[] tools = {
       serve,
+      new Demo(out),
       new ShellTool(out, System.err, System.in),
       new TableTool(out, System.err, System.in),
       new CheckConfig(out, System.getenv()),

@@ -39,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 /** A tool's connection to a server, in RESP2. It belongs to one thread, but any may close it. */
 public final class RespConnection implements AutoCloseable {
   private static final int CONNECT_MILLIS = 5000;
+  private static final int PIPELINE_MAX = 1000;
   private static final int LINE_BYTES_MAX = 16 << 20;
   private static final EventLoopGroup LOOP =
       new MultiThreadIoEventLoopGroup(
@@ -46,6 +47,7 @@ public final class RespConnection implements AutoCloseable {
 
   private final Channel channel;
   private final long timeoutMillis;
+  private int unanswered;
 
   /**
    * Replies, and at last a failure. It holds those of one read: the next waits until it is empty.
@@ -128,11 +130,37 @@ public final class RespConnection implements AutoCloseable {
    * @throws IOException for an error reply too
    */
   public String call(Object... arguments) throws IOException {
+    sync();
+    post(arguments);
+    return nextReply();
+  }
+
+  /**
+   * Sends a command whose reply is not wanted, without waiting for it.
+   *
+   * @throws IOException if an earlier one has failed
+   */
+  public void post(Object... arguments) throws IOException {
+    if (unanswered == PIPELINE_MAX) {
+      sync();
+    }
     List<byte[]> words = new ArrayList<>();
     for (Object argument : arguments) {
       words.add(argument instanceof byte[] raw ? raw : Bytes.utf8(argument.toString()));
     }
     send(words);
+    unanswered++;
+  }
+
+  /** Waits for all commands that have been posted, and fails if one has. */
+  public void sync() throws IOException {
+    while (unanswered > 0) {
+      nextReply();
+    }
+  }
+
+  private String nextReply() throws IOException {
+    unanswered--;
     return switch (receive()) {
       case ReplyError error -> throw new IOException(error.message());
       case String line -> line;

@@ -1,0 +1,211 @@
+package io.hydrion.cli;
+
+import io.hydrion.cli.shell.RespConnection;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.SplittableRandom;
+
+/** The sample data and the traffic of {@link Demo}: a small shop. Its data does not grow. */
+final class DemoShop {
+  private static final int USERS = 1200;
+  private static final int PRODUCTS = 600;
+  private static final int SESSIONS = 800;
+  private static final int PAGES = 6000;
+  private static final int IMAGES = 300;
+  private static final int SALES = 50_000;
+  private static final int ORDERS = 24;
+  private static final int TICKS_A_WAVE = 900;
+
+  private static final List<String> COUNTRIES = List.of("US", "DE", "GB", "FR", "JP", "BR", "IN");
+  private static final List<String> CATEGORIES =
+      List.of("kitchen", "garden", "books", "audio", "toys", "office");
+  private static final List<String> COLORS = List.of("Red", "Blue", "Green", "Black", "White");
+  private static final List<String> THINGS =
+      List.of("kettle", "planter", "atlas", "speaker", "puzzle", "lamp");
+  private static final List<String> PLANS = List.of("free", "plus", "business");
+  private static final List<String> STEPS =
+      List.of("OrderPlaced", "PaymentReceived", "OrderShipped", "OrderDelivered");
+
+  private final SplittableRandom random = new SplittableRandom(1);
+  private long ticks;
+  private long events;
+
+  /** Creates the data. */
+  void fill(RespConnection to) throws IOException {
+    to.post("STORE.CREATE", "sessions", "MAXMEMORY", "8mb", "POLICY", "session", "TTL", 1800);
+    to.post("STORE.CREATE", "pages", "MAXMEMORY", "2mb");
+    to.post("STORE.CREATE", "images", "MAXMEMORY", "1mb", "ENGINE", "hybrid", "MAXDISK", "64mb");
+    users(to);
+    products(to);
+    otherTypes(to);
+    tables(to);
+    for (int i = 0; i < ORDERS; i++) {
+      to.post("EVENT.RETAIN", "order-" + (1000 + i), "MAXCOUNT", 100);
+    }
+    for (int i = 0; i < 2 * ORDERS; i++) {
+      order(to);
+    }
+    to.post("SELECT", "sessions");
+    for (int i = 0; i < SESSIONS; i++) {
+      session(to, i);
+    }
+    to.post("SELECT", "images");
+    for (int i = 0; i < IMAGES; i++) {
+      to.post("SET", "thumbnail:" + i, noise(random.nextInt(4000, 20_000)));
+    }
+    to.post("SELECT", "pages");
+    for (int i = 0; i < PAGES * 2; i++) {
+      page(to);
+    }
+    to.sync();
+  }
+
+  private void users(RespConnection to) throws IOException {
+    for (int i = 0; i < USERS; i++) {
+      String email = "user" + i + "@example.com";
+      to.post("HSET", "user:" + i, "email", email, "country", of(COUNTRIES), "plan", of(PLANS));
+      if (i % 4 == 0) {
+        String cart = "cart:" + i;
+        to.post("HSET", cart, "product:" + popular(PRODUCTS), 1, "product:" + popular(PRODUCTS), 2);
+        to.post("EXPIRE", cart, random.nextInt(3600, 7 * 86_400));
+      }
+    }
+  }
+
+  private void products(RespConnection to) throws IOException {
+    for (int i = 0; i < PRODUCTS; i++) {
+      String json =
+          "{\"id\":%s,\"name\":\"%s\",\"category\":\"%s\",\"price\":%s}"
+              .formatted(i, name(i), category(i), price(i));
+      to.post("CACHE.SET", "catalog:product:" + i, json, "application/json");
+      to.post("SET", "catalog:stock:" + i, random.nextInt(500));
+      to.post("SADD", "catalog:category:" + category(i), i);
+      to.post("ZADD", "ranking:bestsellers", 2000 / (i + 5), "product:" + i);
+    }
+  }
+
+  private void otherTypes(RespConnection to) throws IOException {
+    to.post("HSET", "config:features", "new-checkout", "on", "dark-mode", "on", "reviews", "off");
+    to.post("SET", "config:banner", "Free shipping until Sunday");
+    to.post("GEOADD", "geo:warehouses", 13.4, 52.52, "Berlin", -87.63, 41.88, "Chicago");
+    to.post("GEOADD", "geo:warehouses", 135.5, 34.69, "Osaka", -46.63, -23.55, "São Paulo");
+    to.post("XGROUP", "CREATE", "stream:clicks", "analytics", "0", "MKSTREAM");
+    for (int i = 0; i < 200; i++) {
+      click(to, popular(USERS), popular(PRODUCTS));
+      to.post("RPUSH", "queue:emails", "{\"user\":%s,\"template\":\"receipt\"}".formatted(i));
+      to.post("SETBIT", "stats:active-users", random.nextInt(USERS), 1);
+    }
+    for (int hour = 0; hour < 24; hour++) {
+      to.post("ARSET", "stats:orders-by-hour", hour, random.nextInt(20, 400));
+    }
+  }
+
+  private void tables(RespConnection to) throws IOException {
+    StringBuilder products = new StringBuilder("id,name,category,price\n");
+    for (int i = 0; i < PRODUCTS; i++) {
+      products.append("%s,%s,%s,%s\n".formatted(i, name(i), category(i), price(i)));
+    }
+    to.post("TABLE.LOAD", "products", "FORMAT", "CSV", products);
+    StringBuilder sales = new StringBuilder("sold_on,product,category,country,quantity,amount\n");
+    LocalDate today = LocalDate.now(ZoneOffset.UTC);
+    for (int i = 0; i < SALES; i++) {
+      int product = popular(PRODUCTS);
+      int quantity = 1 + popular(5);
+      int daysAgo = Math.min(random.nextInt(90), random.nextInt(180)); // the shop grows
+      sales.append(today.minusDays(daysAgo)).append(',').append(product).append(',');
+      sales.append(category(product)).append(',').append(of(COUNTRIES)).append(',');
+      sales.append(quantity).append(',');
+      sales.append(price(product).multiply(BigDecimal.valueOf(quantity))).append('\n');
+    }
+    to.post("TABLE.LOAD", "sales", "FORMAT", "CSV", sales);
+  }
+
+  /** Sends the traffic of a moment. It rises and falls. */
+  void tick(RespConnection to) throws IOException {
+    double wave = Math.sin(2 * Math.PI * (double) (ticks++ % TICKS_A_WAVE) / TICKS_A_WAVE);
+    long visits = Math.round(3 + 1.5 * wave + random.nextDouble(-1, 1));
+    for (long i = 0; i < visits; i++) {
+      int user = popular(USERS);
+      int product = popular(PRODUCTS);
+      to.post("SELECT", "pages");
+      page(to);
+      to.post("SELECT", "sessions");
+      session(to, popular(SESSIONS));
+      to.post("SELECT", 0);
+      to.post("HGETALL", "user:" + user);
+      to.post("MGET", "catalog:product:" + product, "catalog:stock:" + product);
+      to.post("SET", "ratelimit:" + user, 1, "EX", 60);
+      click(to, user, product);
+    }
+    if (ticks % 10 == 0) {
+      order(to);
+      to.post("ZINCRBY", "ranking:bestsellers", 1, "product:" + popular(PRODUCTS));
+      to.post("LMOVE", "queue:emails", "queue:emails", "LEFT", "RIGHT");
+      to.post("SELECT", "images");
+      to.post("GET", "thumbnail:" + popular(IMAGES));
+    }
+    to.sync();
+  }
+
+  /** Reads a page from the cache, and puts it there after a miss. */
+  private void page(RespConnection to) throws IOException {
+    int number = popular(PAGES);
+    int product = number % PRODUCTS;
+    String key = "page:%s:%s".formatted(category(product), number);
+    String review = "<li>Works as described, and arrived on time.</li>\n";
+    String html = "<h1>%s</h1>\n<ul>\n%s</ul>\n".formatted(name(product), review.repeat(30));
+    to.post("GET", key);
+    to.post("SET", key, html, "NX", "EX", 3600);
+  }
+
+  private void session(RespConnection to, int user) throws IOException {
+    String key = "session:" + HexFormat.of().toHexDigits(new SplittableRandom(user).nextLong());
+    to.post("HSET", key, "user", user, "last-product", popular(PRODUCTS));
+  }
+
+  private static void click(RespConnection to, int user, int product) throws IOException {
+    to.post("XADD", "stream:clicks", "MAXLEN", "~", 2000, "*", "user", user, "product", product);
+    to.post("PFADD", "stats:visitors", user);
+  }
+
+  /** Takes the next order a step further. */
+  private void order(RespConnection to) throws IOException {
+    long number = events++;
+    int product = popular(PRODUCTS);
+    String data = "{\"product\":%s,\"amount\":%s}".formatted(product, price(product));
+    String step = STEPS.get((int) (number % STEPS.size()));
+    String stream = "order-" + (1000 + number / STEPS.size() % ORDERS);
+    to.post("EVENT.APPEND", stream, data, "TYPE", step);
+  }
+
+  /** A number below a bound; low ones are much more likely. */
+  private int popular(int bound) {
+    return (int) (bound * Math.pow(random.nextDouble(), 3));
+  }
+
+  private String of(List<String> choices) {
+    return choices.get(popular(choices.size()));
+  }
+
+  private byte[] noise(int length) {
+    byte[] bytes = new byte[length];
+    random.nextBytes(bytes);
+    return bytes;
+  }
+
+  private static String name(int product) {
+    return COLORS.get(product % COLORS.size()) + " " + THINGS.get(product % THINGS.size());
+  }
+
+  private static String category(int product) {
+    return CATEGORIES.get(product % CATEGORIES.size());
+  }
+
+  private static BigDecimal price(int product) {
+    return BigDecimal.valueOf(499 + product * 37L % 120 * 100, 2);
+  }
+}
