@@ -48,6 +48,7 @@ public enum Metric {
   NUMBER_OF_FUNCTIONS(GAUGE, "Functions"),
   NUMBER_OF_LIBRARIES(GAUGE, "Libraries of functions"),
   MAXMEMORY(GAUGE, "memory_max_bytes", "The directive maxmemory"),
+  MAXMEMORY_EFFECTIVE(GAUGE, "memory_max_effective_bytes", "The limit in force"),
   ALLOCATOR_ACTIVE(GAUGE, "allocator_active_bytes", "With the gaps in slabs"),
   ALLOCATOR_ALLOCATED(GAUGE, "allocator_allocated_bytes", "Used memory"),
   ALLOCATOR_RESIDENT(GAUGE, "allocator_resident_bytes", "With empty slabs"),

@@ -54,6 +54,7 @@ class MainTest {
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
             "-Xmx128m",
+            "-Djava.io.tmpdir=" + directory,
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
             "-cp",
@@ -103,6 +104,27 @@ class MainTest {
         return new String(in.readAllBytes(), StandardCharsets.US_ASCII);
       }
     }
+  }
+
+  @Test
+  void demo_hasDataAndTraffic_andLeavesNoFile() throws Exception {
+    int port = freePort();
+    launch("demo", "--port", Integer.toString(port));
+    await()
+        .atMost(Duration.ofSeconds(3 * WAIT_SECONDS_MAX))
+        .until(() -> !process.isAlive() || output().contains("Ctrl-C"));
+    assertThat(output()).containsPattern("The console is at http://127.0.0.1:[1-9]");
+    for (String type :
+        List.of("string", "hash", "list", "set", "zset", "stream", "array", "table")) {
+      assertThat(ask(port, "SCAN 0 COUNT 10000 TYPE " + type)).as(type).doesNotEndWith("*0\r\n");
+    }
+    await() // the last command of the traffic
+        .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
+        .until(() -> !ask(port, "STORE.INFO images").contains("\nhits\r\n:0"));
+    assertThat(ask(port, "INFO stats")).contains("total_error_replies:0");
+    process.destroy();
+    assertThat(process.waitFor(WAIT_SECONDS_MAX, TimeUnit.SECONDS)).isTrue();
+    assertThat(directory.toFile().list()).containsExactly("out");
   }
 
   @Test

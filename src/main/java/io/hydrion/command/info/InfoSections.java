@@ -384,7 +384,7 @@ public final class InfoSections {
     out.put(Metric.ACTIVE_DEFRAG_RUNNING, sources.reclaimer().isDefragmenting() ? 1 : 0);
     out.put(Metric.LAZYFREE_PENDING_OBJECTS, 0);
     out.put(Metric.LAZYFREED_OBJECTS, totals.lazyFreed() + context.telemetry().errors().dropped());
-    out.field("maxmemory_effective", budget.limit());
+    out.put(Metric.MAXMEMORY_EFFECTIVE, budget.limit());
     Runtime heap = Runtime.getRuntime();
     out.field("heap_used", heap.totalMemory() - heap.freeMemory());
     out.field("heap_committed", heap.totalMemory());

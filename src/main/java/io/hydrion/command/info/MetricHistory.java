@@ -17,7 +17,7 @@ import java.util.stream.IntStream;
 public final class MetricHistory {
   public static final int PERIOD_MILLIS = 2000;
 
-  static final int SAMPLES_MAX = 3_600_000 / PERIOD_MILLIS;
+  private static final int SAMPLES_MAX = 3_600_000 / PERIOD_MILLIS;
 
   /** Stands for a figure that a sample does not have. */
   private static final long NONE = -1;
@@ -155,7 +155,7 @@ public final class MetricHistory {
   }
 
   /** Writes the samples that are later than a time, by column. */
-  void writeTo(RespWriter out, long sinceMillis) {
+  public void writeTo(RespWriter out, long sinceMillis) {
     List<Sample> shown = after(sinceMillis);
     out.map(Column.values().length);
     for (Column column : Column.values()) {
