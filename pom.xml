@@ -27,6 +27,9 @@
 
     <netty.version>4.2.18.Final</netty.version>
     <vertx.version>5.0.7</vertx.version>
+    <preact.version>10.28.0</preact.version>
+    <htm.version>3.1.1</htm.version>
+    <uplot.version>1.6.30</uplot.version>
     <protobuf.version>4.33.2</protobuf.version>
     <hash4j.version>0.31.0</hash4j.version>
     <fastutil.version>8.5.18</fastutil.version>
@@ -63,6 +66,7 @@
     <lincheck.version>3.7</lincheck.version>
     <archunit.version>1.5.0</archunit.version>
     <redis-replicator.version>3.11.0</redis-replicator.version>
+    <selenium.version>4.53.0</selenium.version>
     <jmh.version>1.37</jmh.version>
     <calcite.version>1.42.0</calcite.version>
     <duckdb.version>2.0.0.1</duckdb.version>
@@ -83,7 +87,7 @@
     <optional>true</optional>
     <!-- The groups of the jars that stay off the class path until DeferredJars adds them. -->
     <deferred.groups>
-      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq,dev.hardwood,org.xerial.snappy
+      org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq,dev.hardwood,org.xerial.snappy,org.webjars,org.mvnpm
     </deferred.groups>
     <!-- The tag of the tests that only the profile `long-tests` runs. -->
     <test.excluded>long</test.excluded>
@@ -290,6 +294,26 @@
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
+    </dependency>
+
+    <!-- The console's scripts: opened when a browser first asks for them -->
+    <dependency>
+      <groupId>org.webjars.npm</groupId>
+      <artifactId>preact</artifactId>
+      <version>${preact.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.mvnpm</groupId>
+      <artifactId>htm</artifactId>
+      <version>${htm.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.webjars.npm</groupId>
+      <artifactId>uplot</artifactId>
+      <version>${uplot.version}</version>
+      <scope>runtime</scope>
     </dependency>
 
     <!-- Collections, configuration, logs, figures -->
@@ -628,6 +652,12 @@
       <version>${tpch.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.seleniumhq.selenium</groupId>
+      <artifactId>selenium-chrome-driver</artifactId>
+      <version>${selenium.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
@@ -635,6 +665,16 @@
       <resource>
         <directory>src/main/resources</directory>
         <filtering>true</filtering>
+        <excludes>
+          <exclude>**/console/**</exclude>
+        </excludes>
+      </resource>
+      <!-- JavaScript's templates look like Maven's properties. -->
+      <resource>
+        <directory>src/main/resources</directory>
+        <includes>
+          <include>**/console/**</include>
+        </includes>
       </resource>
     </resources>
     <finalName>hydrion</finalName>
@@ -945,6 +985,7 @@
             <relocation><pattern>slf4j.</pattern><shadedPattern>io.hydrion.shaded.slf4j.</shadedPattern></relocation>
             <relocation><pattern>vertx.</pattern><shadedPattern>io.hydrion.shaded.vertx.</shadedPattern></relocation>
             <relocation><pattern>META-INF/vertx/</pattern><shadedPattern>io/hydrion/shaded/vertx/</shadedPattern></relocation>
+            <relocation><pattern>META-INF/resources/</pattern><shadedPattern>io/hydrion/shaded/web/</shadedPattern></relocation>
             <relocation><pattern>ratis-version</pattern><shadedPattern>hydrion-ratis-version</shadedPattern></relocation>
             <!-- Netty then finds no Flight Recorder, whose events cost a tenth of the time to start. -->
             <relocation><pattern>jdk.jfr.</pattern><shadedPattern>io.hydrion.shaded.jdk.jfr.</shadedPattern></relocation>
@@ -979,6 +1020,7 @@
                 <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                 <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
                 <exclude>io/vertx/core/logging/Log4j2*</exclude>
+                <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css)]</exclude>
                 <exclude>android/**</exclude>
                 <exclude>assets/**</exclude>
                 <exclude>codegen/**</exclude>
@@ -1061,6 +1103,8 @@
               <artifactSet>
                 <includes>
                   <include>io.vertx:*</include>
+                  <include>org.mvnpm:*</include>
+                  <include>org.webjars.npm:*</include>
                   <include>com.fasterxml.*:*</include>
                   <include>org.yaml:*</include>
                   <include>io.netty:netty-codec-compression</include>

@@ -107,9 +107,9 @@ public final class Settings implements SettingsView {
   public record Source(
       String name, String source, String location, String defaultValue, boolean isMutable) {}
 
-  /** CONFIG SOURCES: those of the directives that {@link #get(List)} finds, without aliases. */
+  /** CONFIG SOURCES: those of the directives that match, also hidden ones, without aliases. */
   public List<Source> sources(List<String> patterns) {
-    List<String> pairs = get(patterns);
+    List<String> pairs = get(patterns, true);
     return IntStream.range(0, pairs.size() / 2)
         .mapToObj(i -> pairs.get(2 * i).toLowerCase(Locale.ROOT))
         .map(name -> Directive.of(name).name())
@@ -173,11 +173,15 @@ public final class Settings implements SettingsView {
    * that way.
    */
   public List<String> get(List<String> patterns) {
+    return get(patterns, false);
+  }
+
+  private List<String> get(List<String> patterns, boolean withHidden) {
     Map<String, List<String>> matches = new LinkedHashMap<>();
     Object[] now = values;
     for (String pattern : patterns) {
       if (Glob.isPattern(pattern)) {
-        getMatching(pattern.toLowerCase(Locale.ROOT), now, matches);
+        getMatching(pattern.toLowerCase(Locale.ROOT), withHidden, now, matches);
       } else {
         Directive<?> directive = Directive.find(pattern);
         if (directive != null && !directive.statement()) {
@@ -188,9 +192,10 @@ public final class Settings implements SettingsView {
     return matches.values().stream().flatMap(List::stream).toList();
   }
 
-  private static void getMatching(String pattern, Object[] now, Map<String, List<String>> matches) {
+  private static void getMatching(
+      String pattern, boolean withHidden, Object[] now, Map<String, List<String>> matches) {
     for (Directive<?> directive : Directive.all()) {
-      if (directive.hidden() || directive.statement()) {
+      if ((directive.hidden() && !withHidden) || directive.statement()) {
         continue;
       }
       if (Glob.matches(pattern, directive.name())) {

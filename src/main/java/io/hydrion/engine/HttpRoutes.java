@@ -8,6 +8,7 @@ import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.routes.CacheRoutes;
 import io.hydrion.server.http.routes.ClusterRoutes;
 import io.hydrion.server.http.routes.ConfigRoutes;
+import io.hydrion.server.http.routes.ConsoleRoutes;
 import io.hydrion.server.http.routes.MessageRoutes;
 import io.hydrion.server.http.routes.MetricsRoutes;
 import io.hydrion.server.http.routes.RedisRoutes;
@@ -33,6 +34,7 @@ final class HttpRoutes {
           "/streams/:id/snapshot",
           "/all",
           "/cluster/members",
+          "/console/*",
           "/metrics",
           "/health",
           "/ready",
@@ -60,6 +62,7 @@ final class HttpRoutes {
                 gateway, (user, out) -> InfoSections.reportAll(engine.sources, user::maySee, out)),
             new ConfigRoutes(gateway),
             new ClusterRoutes(gateway, engine::cluster),
+            new ConsoleRoutes(),
             new StatusRoutes(gateway));
     all.forEach(routes -> routes.mount(router));
     NO_COMMANDS.forEach(path -> router.route(path).handler(context -> context.fail(405)));

@@ -42,6 +42,7 @@ class ConfigSourcesTest {
       server.client().call("CONFIG", "SET", "hz", "20");
       assertThat(sources(server, "hz")).contains("source, runtime, location, ,");
       assertThat(sources(server, "*"))
+          .contains("name, http-bind,")
           .containsOnlyOnce("name, replica-priority,")
           .doesNotContain("s3cret", "slave-priority");
     }

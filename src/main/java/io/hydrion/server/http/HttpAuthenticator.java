@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 public final class HttpAuthenticator {
   /** Paths that need no password, for monitoring. */
   private static final Set<String> PUBLIC = Set.of("/", "/health", "/ready", "/openapi.json");
+
+  /** No dots or escapes with which the router would arrive at another path. */
+  private static final Pattern CONSOLE_FILE = Pattern.compile("/console/[a-z-]+\\.(js|css|svg)");
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
 
@@ -67,12 +71,17 @@ public final class HttpAuthenticator {
     context.next();
   }
 
-  /** The page for browsers asks for the password itself. */
+  /** The console asks for the password itself. */
   static boolean isPublic(HttpServerRequest request) {
     String path = request.path();
     HttpMethod method = request.method();
     return (method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD))
-        && PUBLIC.contains(path);
+        && (PUBLIC.contains(path) || isConsoleFile(path));
+  }
+
+  /** Whether a path, as it was sent, has the form of those of the console's files. */
+  public static boolean isConsoleFile(String path) {
+    return path.startsWith("/console/") && CONSOLE_FILE.matcher(path).matches();
   }
 
   // ---- users

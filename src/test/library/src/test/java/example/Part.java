@@ -26,6 +26,10 @@ enum Part {
         try (var reply = URI.create("http" + address + "/echo/hello").toURL().openStream()) {
           require(reply.readAllBytes(), "hello");
         }
+        for (String file :
+            List.of("app.js", "preact.js", "preact-hooks.js", "htm.js", "uplot.js", "uplot.css")) {
+          URI.create("http" + address + "/console/" + file).toURL().openStream().close();
+        }
         for (String scheme : List.of("http", "grpc")) {
           try (EventClient events = EventClient.open(URI.create(scheme + address))) {
             NewEvent event = new NewEvent(scheme, "seen", new byte[1]);

@@ -115,8 +115,20 @@ public final class RedisRoutes implements Routes {
         body -> {
           OutputBuffer commands = new OutputBuffer(body.length + Math.min(body.length, 16_384));
           int count = JsonCommandParser.commands(body, commands, false);
-          exchange.run(commands, replies -> respond(exchange, format, replies, count));
+          inStore(
+              exchange,
+              () -> exchange.run(commands, replies -> respond(exchange, format, replies, count)));
         });
+  }
+
+  /** Selects the store that a request names. If that fails, nothing runs in database 0 instead. */
+  private static void inStore(Exchange exchange, Runnable then) {
+    String store = exchange.request().getParam("store");
+    if (store == null) {
+      then.run();
+    } else {
+      StoreRoutes.run(exchange, new OutputBuffer(64).command("SELECT", store), any -> then.run());
+    }
   }
 
   private static void respond(Exchange exchange, Format format, byte[] replies, int count) {

@@ -16,16 +16,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 
-/**
- * Endpoints for probes and tools: liveness, readiness and the OpenAPI page. Also serves a page on
- * which people can run commands and browse keys.
- */
+/** Endpoints for probes and tools: liveness, readiness and the OpenAPI page. */
 public final class StatusRoutes implements Routes {
-  /** The page is one file, talks to this server only, and cannot be framed. */
-  private static final String OWN_ONLY =
-      "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src"
-          + " 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
-
   /** By name; all responses share them. */
   private static final Map<String, byte[]> PAGES = new ConcurrentHashMap<>();
 
@@ -46,14 +38,6 @@ public final class StatusRoutes implements Routes {
         .get("/openapi.json")
         .method(HttpMethod.HEAD)
         .handler(context -> respond(context, "openapi.json", "application/json"));
-    router
-        .get("/")
-        .method(HttpMethod.HEAD)
-        .handler(
-            context -> {
-              context.response().putHeader("content-security-policy", OWN_ONLY);
-              respond(context, "index.html", "text/html; charset=utf-8");
-            });
   }
 
   private void ready(RoutingContext context) {

@@ -14,7 +14,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -154,29 +153,6 @@ class MemstoreTest {
           assertThat(server.client().get("key" + i)).isEqualTo("" + i);
         }
       }
-    }
-  }
-
-  // ---- also: MainTest has the program, with its configuration file and its journal
-
-  @Test
-  void webInterface_isOnePage_thatUsesThePathsThereAre() {
-    var page = HTTP.send(HTTP.request("/"));
-    assertThat(page.statusCode()).isEqualTo(200);
-    assertThat(page.headers().firstValue("content-type")).hasValue("text/html; charset=utf-8");
-    assertThat(page.headers().firstValue("content-security-policy"))
-        .hasValueSatisfying(policy -> assertThat(policy).contains("connect-src 'self'"));
-    assertThat(page.body()).contains("<title>Hydrion</title>").doesNotContain("http:", "https:");
-    var links = Pattern.compile("href=\"([^\"]+)\"").matcher(page.body()).results().toList();
-    assertThat(links).isNotEmpty();
-    links.forEach(link -> assertThat(HTTP.get(link.group(1))).startsWith("200 "));
-  }
-
-  @Test
-  void webInterface_isShownWithoutThePassword_butShowsNothing() {
-    try (HttpServerFixture guarded = new HttpServerFixture("requirepass", "secret")) {
-      assertThat(guarded.get("/")).startsWith("200 ");
-      assertThat(guarded.post("/", "[\"DBSIZE\"]")).startsWith("401 ");
     }
   }
 }

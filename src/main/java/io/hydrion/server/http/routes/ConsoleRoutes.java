@@ -1,0 +1,117 @@
+package io.hydrion.server.http.routes;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.server.http.HttpAuthenticator;
+import io.hydrion.server.http.Routes;
+import io.hydrion.util.DeferredJars;
+import io.netty.buffer.Unpooled;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.internal.buffer.BufferInternal;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/** The files of the console. They hold no data: the page gets that by commands, as its user. */
+public final class ConsoleRoutes implements Routes {
+  /** Not {@code 'self'} for scripts and styles: clients can store such files under /cache. */
+  private static final String POLICY =
+      "default-src 'none'; script-src 'nonce-{nonce}'; style-src 'nonce-{nonce}'; img-src 'self';"
+          + " connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none';"
+          + " require-trusted-types-for 'script'; trusted-types 'none'";
+
+  /** Where they are in their WebJars, whose versions are in pom.xml. */
+  private static final Map<String, String> LIBRARIES =
+      Map.of(
+          "preact.js", "META-INF/resources/webjars/preact/10.28.0/dist/preact.mjs",
+          "preact-hooks.js", "META-INF/resources/webjars/preact/10.28.0/hooks/dist/hooks.mjs",
+          "htm.js", "META-INF/resources/_static/htm/3.1.1/dist/htm.mjs",
+          "uplot.js", "META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.esm.js",
+          "uplot.css", "META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.min.css");
+
+  private static final Map<String, String> TYPES =
+      Map.of("js", "text/javascript", "css", "text/css", "svg", "image/svg+xml");
+
+  /** By name, once they have been asked for; all responses share them. */
+  private static final Map<String, Content> FILES = new ConcurrentHashMap<>();
+
+  private static final class Content {
+    final byte[] bytes;
+    final String tag;
+
+    Content(byte[] bytes) {
+      this.bytes = bytes;
+      tag = "\"" + UUID.nameUUIDFromBytes(bytes) + "\"";
+    }
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.get("/").method(HttpMethod.HEAD).handler(ConsoleRoutes::page);
+    router.get("/console/*").method(HttpMethod.HEAD).handler(ConsoleRoutes::file);
+  }
+
+  private static void page(RoutingContext context) {
+    String nonce = UUID.randomUUID().toString();
+    String page = new String(content("index.html").bytes, UTF_8);
+    respond(context, "text/html")
+        .putHeader("content-security-policy", POLICY.replace("{nonce}", nonce))
+        .putHeader("cross-origin-opener-policy", "same-origin")
+        .putHeader("referrer-policy", "same-origin")
+        .putHeader("cache-control", "no-store")
+        .end(page.replace("{nonce}", nonce));
+  }
+
+  private static void file(RoutingContext context) {
+    String path = context.request().path();
+    if (!HttpAuthenticator.isConsoleFile(path)) {
+      throw new HttpException(404);
+    }
+    Content content = content(path.substring(path.lastIndexOf('/') + 1));
+    HttpServerResponse response =
+        respond(context, TYPES.getOrDefault(path.substring(path.indexOf('.') + 1), "text/plain"))
+            .putHeader("cache-control", "no-cache")
+            .putHeader("etag", content.tag);
+    if (content.tag.equals(context.request().getHeader("if-none-match"))) {
+      response.setStatusCode(304).end();
+    } else {
+      response.end(BufferInternal.buffer(Unpooled.wrappedBuffer(content.bytes)));
+    }
+  }
+
+  private static HttpServerResponse respond(RoutingContext context, String type) {
+    return context
+        .response()
+        .putHeader("content-type", type + "; charset=utf-8")
+        .putHeader("x-content-type-options", "nosniff");
+  }
+
+  private static Content content(String name) {
+    Content content = FILES.computeIfAbsent(name, ConsoleRoutes::read);
+    if (content == null) {
+      throw new HttpException(404);
+    }
+    return content;
+  }
+
+  private static @Nullable Content read(String name) {
+    String library = LIBRARIES.get(name);
+    if (library != null) {
+      DeferredJars.load();
+    }
+    String resource = library == null ? "console/" + name : "/" + library;
+    try (InputStream in = ConsoleRoutes.class.getResourceAsStream(resource)) {
+      return in == null ? null : new Content(in.readAllBytes());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

@@ -1,0 +1,108 @@
+// Who does what on this node, and with which settings.
+import {call, fields, toMap} from './api.js';
+import {escaped, preview} from './bytes.js';
+import {ask} from './dialog.js';
+import {count, dateTime, duration, nanos, size} from './format.js';
+import {useLoad, useState} from './hooks.js';
+import {Badge, Card, Empty, html, IconButton, Loaded, Page, Table, Tabs} from './ui.js';
+
+const SECRET = /pass$|secret$|masterauth/;
+
+const text = (title, field, kind) => ({title, kind, by: row => row[field], cell: row => preview(row[field] ?? '')});
+const figure = (title, value, format) => ({title, kind: 'number', by: value, cell: row => format(value(row))});
+
+function stopButton(label, question, command, reload) {
+  const confirm = row => ask({title: question(row), confirm: label, isDanger: true, action: () => call(command(row)).then(reload)});
+  return {kind: 'actions', cell: row => html`<button onClick=${() => confirm(row)}>${label}</button>`};
+}
+
+function changeSetting({name, value}, reload) {
+  ask({
+    title: `Change ${name}`, text: 'It holds at once. CONFIG REWRITE makes it outlast a restart.', confirm: 'Change',
+    fields: [{label: 'Value', value}], action: value => call(['CONFIG', 'SET', name, value]).then(reload),
+  });
+}
+
+const LISTS = {
+  clients: {
+    title: 'Clients', needs: '+client|list', every: 3000, empty: 'No clients',
+    load: async signal => (await call(['CLIENT', 'LIST'], {signal})).split('\n').filter(Boolean).map(line => fields(line.split(' '), '=')),
+    columns: reload => [
+      text('Address', 'addr', 'mono'), text('Name', 'name'), text('User', 'user'), text('Library', 'lib-name'), text('Last command', 'cmd', 'mono'),
+      figure('Database', row => +row.db, count), figure('Age', row => 1000 * row.age, duration),
+      figure('Idle', row => 1000 * row.idle, duration), figure('Memory', row => +row['tot-mem'], size),
+      stopButton('Close', row => `Close the connection of ${escaped(row.addr)}?`, row => ['CLIENT', 'KILL', 'ID', row.id], reload),
+    ],
+  },
+  slow: {
+    title: 'Slow commands', needs: '+slowlog|get', every: 3000, empty: 'No command has taken longer than slowlog-log-slower-than',
+    load: async signal => (await call(['SLOWLOG', 'GET', 200], {signal}))
+      .map(([, time, micros, words, client, name]) => ({time, micros, command: words.join(' '), client, name})),
+    columns: () => [
+      {...figure('Time', row => 1000 * row.time, dateTime), kind: 'tight'}, figure('Duration', row => 1000 * row.micros, nanos),
+      text('Command', 'command', 'mono'), text('Client', 'client', 'mono tight'), text('Name', 'name'),
+    ],
+  },
+  queries: {
+    title: 'Running queries', needs: '+table.queries', every: 1000, empty: 'No query is running',
+    load: async signal => (await call(['TABLE.QUERIES'], {signal})).map(toMap),
+    columns: reload => [
+      text('Query', 'command', 'mono'), text('User', 'user'), text('Client', 'client'), text('State', 'state'),
+      figure('Time', row => 1e6 * row.milliseconds, nanos), figure('Memory', row => row.bytes, size),
+      stopButton('Stop', row => `Stop query ${row.id}?`, row => ['TABLE.KILL', row.id], reload),
+    ],
+  },
+  denials: {
+    title: 'Denials', needs: '+acl|log', every: 3000, empty: 'No login or command has been denied',
+    load: async signal => (await call(['ACL', 'LOG', 200], {signal})).map(toMap)
+      .map(entry => ({...entry, addr: fields(entry['client-info'].split(' '), '=').addr})),
+    columns: () => [
+      {...figure('Last time', row => row['timestamp-last-updated'], dateTime), kind: 'tight'}, text('User', 'username'),
+      {title: 'Reason', cell: ({reason}) => html`<${Badge} tone="warning">${reason}<//>`},
+      text('Denied', 'object', 'mono'), text('Client', 'addr', 'mono'), figure('Times', row => row.count, count),
+    ],
+  },
+  settings: {
+    title: 'Settings', needs: '+config|get +config|sources', empty: 'No settings',
+    load: async signal => {
+      const sources = (await call(['CONFIG', 'SOURCES', '*'], {signal})).map(toMap);
+      const names = sources.map(({name}) => name).filter(name => !SECRET.test(name)); // a pattern would miss Hydrion's own
+      const values = toMap(await call(['CONFIG', 'GET', ...names], {signal}));
+      return sources.map(setting => ({...setting, value: values[setting.name] ?? '(hidden)'}))
+        .sort((a, b) => (a.source === 'default') - (b.source === 'default') || (a.name < b.name ? -1 : 1));
+    },
+    columns: reload => [
+      text('Name', 'name', 'mono tight'), text('Value', 'value', 'mono'),
+      {title: 'Comes from', by: row => row.source, cell: ({source, location}) => html`
+        <${Badge} tone=${source === 'default' ? '' : 'accent'}>${source}<//> <small>${escaped(location)}</small>`},
+      text('Default', 'default', 'mono'),
+      {kind: 'actions', cell: row => row.mutable === 1 && !SECRET.test(row.name) && html`
+        <${IconButton} icon="edit" label="Change" onClick=${() => changeSetting(row, reload)} />`},
+    ],
+  },
+};
+
+function List({list: {load, needs, every, empty, columns}}) {
+  const rows = useLoad(({signal}) => load(signal), [], every);
+  const [filter, setFilter] = useState('');
+  const fits = row => !filter || escaped(Object.values(row).join(' ')).toLowerCase().includes(filter.toLowerCase());
+  return html`
+    <${Card}>
+      <${Loaded} from=${rows} needs=${needs}>${data => html`
+        <div class="toolbar">
+          <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" value=${filter} onInput=${({target}) => setFilter(target.value)} />
+          <small>${count(data.length)} in all</small>
+        </div>
+        <${Table} rows=${data.filter(fits)} columns=${columns(rows.reload)} empty=${html`<${Empty} title=${data.length ? 'Nothing fits the filter' : empty} />`} />`}
+      <//>
+    <//>`;
+}
+
+export function Activity({route}) {
+  const tab = Object.hasOwn(LISTS, route.tab) ? route.tab : 'clients';
+  const options = Object.fromEntries(Object.entries(LISTS).map(([name, {title}]) => [name, title]));
+  return html`
+    <${Page} title="Activity" about="Who does what on this node?" tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
+      <${List} key=${tab} list=${LISTS[tab]} />
+    <//>`;
+}

@@ -1,0 +1,68 @@
+// Names and values are bytes. The console holds them in strings with one character for each byte,
+// which can be compared and used as keys of a Map. Only the functions here turn them into text.
+
+const decoder = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true});
+const ESCAPES = {'\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t'};
+const UNESCAPES = {'\\': '\\', n: '\n', r: '\r', t: '\t', '"': '"'};
+const SEQUENCE = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
+
+export function fromArray(array) {
+  let bytes = '';
+  for (let at = 0; at < array.length; at += 8192) {
+    bytes += String.fromCharCode.apply(null, array.subarray(at, at + 8192));
+  }
+  return bytes;
+}
+
+export function toArray(bytes) {
+  const array = new Uint8Array(bytes.length);
+  for (let at = 0; at < bytes.length; at++) {
+    array[at] = bytes.charCodeAt(at);
+  }
+  return array;
+}
+
+export const utf8 = text => fromArray(new TextEncoder().encode(text));
+
+/** The text of bytes, or null if they are not UTF-8. */
+export function decode(bytes) {
+  try {
+    return decoder.decode(toArray(bytes));
+  } catch {
+    return null;
+  }
+}
+
+/** The text of bytes that a text area gives back unchanged and shows in full, or else null. */
+export function plainText(bytes) {
+  const text = decode(bytes);
+  return text === null || /[^\P{C}\n\t]/u.test(text) ? null : text;
+}
+
+const hex = bytes => bytes.replace(/[^]/g, byte => '\\x' + byte.charCodeAt(0).toString(16).padStart(2, '0'));
+
+/** Bytes as one line. What is invisible, or would reorder the line, is escaped. See unescaped. */
+export function escaped(bytes) {
+  return bytes.replace(SEQUENCE, part => {
+    const text = decode(part);
+    return ESCAPES[part] ?? (text === null || /[\p{C}\p{Z}]/u.test(text) ? hex(part) : text);
+  });
+}
+
+/** The inverse of escaped. */
+export function unescaped(text) {
+  return utf8(text).replace(/\\(?:x([0-9a-fA-F]{2})|([\\nrt"]))/g, (all, code, letter) =>
+    code ? String.fromCharCode(parseInt(code, 16)) : UNESCAPES[letter]);
+}
+
+/** The beginning of a value, for a cell of a table. */
+export function preview(value, max = 200) {
+  const bytes = String(value);
+  return escaped(bytes.slice(0, max)) + (bytes.length > max ? '…' : '');
+}
+
+/** A message of the server, which may have several lines. */
+export const message = bytes => plainText(bytes.replaceAll('\r\n', '\n')) ?? escaped(bytes);
+
+/** The pattern that matches only these bytes. */
+export const literalPattern = bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');

@@ -1,0 +1,156 @@
+// A prompt for commands, with completion and help from COMMAND DOCS.
+import {call, Failure, pairs, pipeline, toMap} from './api.js';
+import {plainText, preview, unescaped, utf8} from './bytes.js';
+import {ask} from './dialog.js';
+import {count} from './format.js';
+import {useEffect, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {Card, Empty, html} from './ui.js';
+
+const HISTORY_MAX = 100;
+const LINES_MAX = 2000;
+const SUGGESTIONS_MAX = 8;
+
+/** Splits a line as redis-cli does: escapes hold only between double quotes. */
+function words(line) {
+  return [...line.matchAll(/"((?:\\.|[^"\\])*)"(?=\s|$)|'((?:\\'|[^'])*)'(?=\s|$)|\S+/g)].map(([all, double, single]) => {
+    if (double === undefined && single === undefined && /^["']/.test(all)) {
+      throw new Failure('ERR unbalanced quotes');
+    }
+    return double !== undefined ? unescaped(double) : utf8(single?.replaceAll("\\'", "'") ?? all);
+  });
+}
+
+function syntax(argument) {
+  const {name, display_text: text = name, type, token, flags = [], arguments: parts} = toMap(argument);
+  const own = type === 'pure-token' ? '' : parts ? parts.map(syntax).join(type === 'oneof' ? ' | ' : ' ') : text;
+  const all = [token, own, flags.includes('multiple') && '…'].filter(Boolean).join(' ');
+  return flags.includes('optional') ? `[${all}]` : type === 'oneof' ? `<${all}>` : all;
+}
+
+const tokensOf = parts => parts.map(toMap).flatMap(({token, arguments: inner = []}) => [...(token ? [token] : []), ...tokensOf(inner)]);
+
+/** Commands and subcommands, in the order of their names. */
+const docsOf = reply => pairs(reply).flatMap(([name, doc]) => {
+  const {summary, complexity, arguments: parts = [], subcommands = []} = toMap(doc);
+  const own = {name: name.replace('|', ' ').toUpperCase(), summary, complexity, syntax: parts.map(syntax).join(' '), tokens: tokensOf(parts)};
+  return [own, ...docsOf(subcommands)];
+}).sort((a, b) => (a.name < b.name ? -1 : 1));
+
+/** The help for a line, and the lines that it could become. */
+function complete(docs, line) {
+  const upper = line.toUpperCase();
+  const help = docs.findLast(({name}) => `${upper} `.startsWith(`${name} `));
+  const named = line ? docs.filter(({name}) => name.startsWith(upper)) : [];
+  const word = /\S*$/.exec(upper)[0];
+  const tokens = help && word ? [...new Set(help.tokens)].filter(token => token.startsWith(word)) : [];
+  const suggestions = named.length > 0
+    ? named.map(({name, summary}) => ({name, summary, line: name}))
+    : tokens.map(name => ({name, line: line.slice(0, -word.length) + name}));
+  return {help, suggestions: suggestions.slice(0, SUGGESTIONS_MAX)};
+}
+
+function* lines(reply) {
+  if (Array.isArray(reply) && reply.length > 0) {
+    for (const [at, element] of reply.entries()) {
+      let label = `${at + 1}) `.padStart(`${reply.length}) `.length);
+      for (const line of lines(element)) {
+        yield label + line;
+        label = ' '.repeat(label.length);
+      }
+    }
+  } else if (typeof reply === 'string') {
+    const text = reply.length < 100_000 && reply.includes('\n') ? plainText(reply.replaceAll('\r\n', '\n')) : null;
+    yield* text?.split('\n') ?? [`"${preview(reply, 10_000).replaceAll('"', '\\"')}"`];
+  } else {
+    yield reply === null ? '(nil)' : reply instanceof Failure ? `(error) ${reply.message}` : Array.isArray(reply) ? '(empty array)' : `(integer) ${reply}`;
+  }
+}
+
+function printed(reply) {
+  const shown = [];
+  for (const line of lines(reply)) {
+    if (shown.push(line) === LINES_MAX) {
+      shown.push(`… (only ${count(LINES_MAX)} lines are shown)`);
+      break;
+    }
+  }
+  return {text: shown.join('\n'), isError: reply instanceof Failure};
+}
+
+export function Commands({store}) {
+  const {data: docs = []} = useLoad(async ({signal}) => docsOf(await call(['COMMAND', 'DOCS'], {signal})), []);
+  const [input, setInput] = useState('');
+  const [history, setHistory] = useKept('history', []);
+  const [back, setBack] = useState(0); // how far the arrow keys have gone into the history
+  const [running, setRunning] = useState(null);
+  const [log, field] = [useRef(), useRef()];
+  useEffect(() => () => running?.abort(), [running]);
+  useLayoutEffect(() => log.current.scrollTo(0, log.current.scrollHeight), [history]);
+
+  const start = input.lastIndexOf('\n') + 1;
+  const {help, suggestions} = complete(docs, input.slice(start));
+  const accept = ({line}) => {
+    setInput(`${input.slice(0, start)}${line} `);
+    field.current.focus();
+  };
+  const run = async () => {
+    const abort = new AbortController();
+    setRunning(abort);
+    setInput('');
+    setBack(0);
+    let replies;
+    try {
+      replies = await pipeline(input.split('\n').map(words).filter(command => command.length > 0), {store, signal: abort.signal});
+    } catch (error) {
+      replies = [abort.signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
+    }
+    setHistory(last => [...last, {store, input, outputs: replies.map(printed)}].slice(-HISTORY_MAX));
+    setRunning(null);
+  };
+  const submit = () => {
+    const drastic = /^\s*(FLUSHALL|FLUSHDB|SHUTDOWN|STORE\.DROP)\b/im.exec(input)?.[1].toUpperCase();
+    if (drastic) {
+      ask({title: `Run ${drastic}?`, text: 'It cannot be undone.', confirm: 'Run it', isDanger: true, action: () => void run()});
+    } else if (input.trim() && !running) {
+      run();
+    }
+  };
+  const onKeyDown = event => {
+    const step = {ArrowUp: 1, ArrowDown: -1}[event.key];
+    if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) {
+      submit();
+    } else if (event.key === 'Tab' && !event.shiftKey && suggestions.length > 0) {
+      accept(suggestions[0]);
+    } else if (step && start === 0 && back + step >= 0 && back + step <= history.length) {
+      setBack(back + step);
+      setInput(history[history.length - back - step]?.input ?? '');
+    } else {
+      return;
+    }
+    event.preventDefault();
+  };
+  return html`
+    <${Card}>
+      <div class="log" ref=${log} role="log" tabindex="0">
+        ${history.length === 0 && html`
+          <${Empty} title="Type a command">Each run has a connection of its own. Put MULTI … EXEC, or SELECT and what follows it, on several lines of one run.<//>`}
+        ${history.map(({store, input, outputs}) => html`
+          <div>
+            <pre class="input"><small>${store || 'default'} ›</small> ${input}</pre>
+            ${outputs.map(({text, isError}) => html`<pre class=${isError ? 'error' : ''}>${text}</pre>`)}
+          </div>`)}
+      </div>
+      <div class="toolbar prompt">
+        <textarea ref=${field} class="mono wide" data-main aria-label="Command" placeholder="SET greeting hello" spellcheck=${false}
+          rows=${Math.min(8, input.split('\n').length)} value=${input} onInput=${({target}) => setInput(target.value)} onKeyDown=${onKeyDown} />
+        ${running ? html`<button onClick=${() => running.abort()}>Stop</button>` : html`<button class="primary" onClick=${submit}>Run</button>`}
+      </div>
+      <div class="help">
+        ${suggestions.length > 0 && html`
+          <div class="chips">${suggestions.map(each => html`<button class="mono" title=${each.summary} onClick=${() => accept(each)}>${each.name}</button>`)}</div>`}
+        ${help
+          ? html`<code><b>${help.name}</b> ${help.syntax}</code><p>${help.summary} <small>${help.complexity}</small></p>`
+          : html`<p><kbd>Enter</kbd> runs · <kbd>Shift Enter</kbd> adds a line · <kbd>Tab</kbd> completes · <kbd>↑</kbd> brings back the last</p>`}
+      </div>
+    <//>`;
+}

@@ -1,0 +1,79 @@
+// Modal dialogs: forms, and the confirmation of what cannot be undone.
+import {escaped, plainText, unescaped, utf8} from './bytes.js';
+import {useLayoutEffect, useRef, useState} from './hooks.js';
+import {html, Problem} from './ui.js';
+
+/** Shows an element that contains a Dialog; null closes it. */
+export let showDialog;
+
+export function DialogHost() {
+  const [element, setElement] = useState(null);
+  showDialog = setElement;
+  return element;
+}
+
+/** Stays open, and shows the error, if the action throws. */
+export function Dialog({title, confirm, isDanger, isReady = true, action, children}) {
+  const dialog = useRef();
+  const [{isBusy, error}, setState] = useState({});
+  useLayoutEffect(() => dialog.current.showModal(), []);
+  const submit = async event => {
+    event.preventDefault();
+    setState({isBusy: true});
+    try {
+      await action();
+      dialog.current?.close();
+    } catch (error) {
+      setState({error});
+    }
+  };
+  return html`
+    <dialog ref=${dialog} aria-label=${title} onClose=${() => showDialog(null)}>
+      <form onSubmit=${submit}>
+        <h2>${title}</h2>
+        ${children}
+        ${error && html`<${Problem} error=${error} />`}
+        <div class="tools">
+          <button type="button" onClick=${() => dialog.current.close()}>Cancel</button>
+          <button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>
+        </div>
+      </form>
+    </dialog>`;
+}
+
+/** Edits bytes: as they are if they are plain text, and otherwise, or on request, with escapes. */
+function BytesField({label, value, isLong, onChange}) {
+  const [{text, hasEscapes}, setState] = useState(() => {
+    const plain = isLong ? plainText(value) : null;
+    return {text: plain ?? escaped(value), hasEscapes: plain === null};
+  });
+  const onInput = ({target}) => {
+    setState({text: target.value, hasEscapes});
+    onChange(hasEscapes ? unescaped(target.value) : utf8(target.value));
+  };
+  const toggle = () => setState({text: hasEscapes ? plainText(value) : escaped(value), hasEscapes: !hasEscapes});
+  return html`
+    <label>${label}
+      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" spellcheck=${false} autocomplete="off" value=${text} onInput=${onInput} />
+    </label>
+    ${isLong && html`
+      <label class="check">
+        <input type="checkbox" checked=${hasEscapes} disabled=${hasEscapes && plainText(value) === null} onChange=${toggle} />
+        With escapes for any byte, such as <code>${'\\xff'}</code>
+      </label>`}`;
+}
+
+/** A dialog with fields {label, value, isLong}, if any. The action gets their bytes. */
+export function Form({text, fields = [], action, children, ...rest}) {
+  const [edits, setEdits] = useState({});
+  const values = fields.map(({label, value = ''}) => edits[label] ?? String(value));
+  return html`
+    <${Dialog} ...${rest} action=${() => action(...values)}>
+      ${text && html`<p>${text}</p>`}
+      ${children}
+      ${fields.map((field, at) => html`
+        <${BytesField} key=${field.label} ...${field} value=${values[at]} onChange=${value => setEdits(last => ({...last, [field.label]: value}))} />`)}
+    <//>`;
+}
+
+export const ask = options => showDialog(html`<${Form} ...${options} />`);

@@ -1,0 +1,27 @@
+// Figures for people. A missing one is a dash.
+
+const unlessMissing = format => value => (value == null || Number.isNaN(value) ? '–' : format(value));
+const short = value => value.toLocaleString('en', value < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
+
+function scaled(value, base, units) {
+  let unit = 0;
+  for (; Math.abs(value) >= base && unit < units.length - 1; unit++) {
+    value /= base;
+  }
+  return short(value) + units[unit];
+}
+
+export const count = unlessMissing(value => value.toLocaleString('en'));
+export const counted = (value, noun) => `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
+export const compact = unlessMissing(value => scaled(Number(value), 1000, ['', 'k', 'M', 'G', 'T']));
+export const size = unlessMissing(value => scaled(Number(value), 1024, [' B', ' KB', ' MB', ' GB', ' TB']));
+export const nanos = unlessMissing(value => scaled(Number(value), 1000, [' ns', ' µs', ' ms', ' s']));
+export const percent = unlessMissing(share => share.toLocaleString('en', {style: 'percent', maximumFractionDigits: 1}));
+export const clock = millis => new Date(millis).toLocaleTimeString('en-GB');
+export const dateTime = millis => new Date(millis).toLocaleString('sv'); // as in ISO 8601
+
+export const duration = unlessMissing(millis => {
+  const seconds = Math.round(Number(millis) / 1000);
+  const [days, hours, minutes] = [seconds / 86400, (seconds / 3600) % 24, (seconds / 60) % 60].map(Math.floor);
+  return days ? `${days}d ${hours}h` : hours ? `${hours}h ${minutes}m` : minutes ? `${minutes}m ${seconds % 60}s` : `${seconds}s`;
+});

@@ -1,0 +1,166 @@
+// What is in it?
+import {call, Failure, pipeline} from './api.js';
+import {escaped, literalPattern, preview, unescaped} from './bytes.js';
+import {Dialog, Form, showDialog} from './dialog.js';
+import {count, counted, duration, percent, size} from './format.js';
+import {go, linkWith, useEffect, useMemo, useState} from './hooks.js';
+import {change, TYPES} from './types.js';
+import {Badge, Card, Empty, html, Icon, IconButton, Loaded, Meter, Page, Problem, Select, StorePicker, useStores} from './ui.js';
+import {Value} from './value.js';
+import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
+
+const ORDERS = [['NAME', 'By name'], ['BYTES', 'Largest first'], ['TTL', 'Soonest to expire']];
+const DELIMITERS = [[':', 'Tree by :'], ['/', 'Tree by /'], ['.', 'Tree by .'], ['', 'Flat list']];
+const LIMIT_MAX = 1000;
+
+/** Deletes what the count has covered: the matching keys that the user may read. */
+async function deleteMatching({store, match, type, signal}, onProgress) {
+  let [cursor, deleted, refusal] = ['0', 0, null];
+  do {
+    let names;
+    [cursor, names] = await call(['SCAN', cursor, 'MATCH', match, 'COUNT', 1000, ...(type ? ['TYPE', type] : [])], {store, signal});
+    if (names.length > 0) {
+      const ttls = await pipeline(names.map(name => ['PTTL', name]), {store, signal});
+      const readable = names.filter((_, at) => ttls[at].code !== 'NOPERM');
+      for (const reply of await pipeline(readable.map(name => ['UNLINK', name]), {store, signal})) {
+        refusal ??= reply instanceof Failure ? reply : null;
+        deleted += reply === 1;
+      }
+      onProgress(deleted);
+    }
+  } while (cursor !== '0' && !refusal);
+  if (refusal) {
+    throw refusal;
+  }
+}
+
+function DeleteDialog({store, match, type, onChange}) {
+  const walk = useWalk({store, match, type, limit: 5});
+  const [deleted, setDeleted] = useState(null);
+  const abort = useMemo(() => new AbortController(), []);
+  useEffect(() => () => abort.abort(), []);
+  const {keys = 0, bytes, leaves = []} = walk.data ?? {};
+  return html`
+    <${Dialog} title="Delete by pattern" isDanger isReady=${!!walk.isDone && keys > 0}
+        confirm=${walk.isDone ? `Delete ${counted(keys, 'key')}` : 'Counting…'}
+        action=${() => deleteMatching({store, match, type, signal: abort.signal}, setDeleted).finally(onChange)}>
+      <p>
+        <code>${escaped(match)}</code> matches <b>${counted(keys, `${type} key`)}</b> with ${size(bytes)} in the
+        store <b>${store || 'default'}</b>. Deleting them cannot be undone.
+      </p>
+      ${keys > 0 && html`<pre>${leaves.map(({name}) => preview(name)).join('\n')}${keys > leaves.length && '\n…'}</pre>`}
+      ${deleted !== null && html`<${Meter} share=${deleted / keys} /><p>${count(deleted)} deleted. Cancel stops it.</p>`}
+      ${walk.error && html`<${Problem} error=${walk.error} needs=${WALK_NEEDS} />`}
+    <//>`;
+}
+
+function NewKeyDialog({store, onChange}) {
+  const [type, setType] = useState('string');
+  const action = async (key, ...values) => {
+    if (await call(['EXISTS', key], {store})) {
+      throw new Failure('ERR This key exists.');
+    }
+    await change(TYPES[type].add(key, ...values), store);
+    onChange();
+    go({key: escaped(key)});
+  };
+  const options = Object.keys(TYPES).filter(name => TYPES[name].add).map(name => [name, name]);
+  return html`
+    <${Form} title="New key" confirm="Create" action=${action} fields=${[{label: 'Name'}, ...TYPES[type].fields]}>
+      <label>Type<${Select} label="Type" value=${type} options=${options} onChange=${setType} /></label>
+    <//>`;
+}
+
+/** The arrow keys move through the rows, and open and close them. */
+function moveFocus(event) {
+  const rows = [...event.currentTarget.querySelectorAll('.row > :is(a, button):first-child')];
+  const step = {ArrowDown: 1, ArrowUp: -1}[event.key];
+  if (step) {
+    event.preventDefault();
+    rows[rows.indexOf(event.target) + step]?.focus();
+  } else if (event.target.getAttribute('aria-expanded') === {ArrowRight: 'false', ArrowLeft: 'true'}[event.key]) {
+    event.target.click();
+  }
+}
+
+function Prefix({prefix: {name, keys, bytes}, parent, isPartial, total, tree}) {
+  const [isOpen, setOpen] = useState(tree.selected?.startsWith(name) ?? false);
+  const atLeast = isPartial && '≥ ';
+  return html`
+    <div class="row">
+      <button aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>
+        <${Icon} name="chevron" /><span class="name">${preview(name.slice(parent.length))}</span>
+        <${Meter} share=${bytes / total} /><span class="figure">${atLeast}${count(keys)}</span><span class="figure">${atLeast}${size(bytes)}</span>
+      </button>
+      ${!tree.query.match && html`<${IconButton} icon="trash" label="Delete all in ${preview(name, 40)}" onClick=${() => tree.onDelete(literalPattern(name) + '*')} />`}
+    </div>
+    ${isOpen && html`<div class="branch"><${Level} prefix=${name} tree=${tree} /></div>`}`;
+}
+
+const Leaf = ({leaf: {name, type, bytes, ttl, isCut}, parent, tree}) => html`
+  <div class="row">
+    <a href=${isCut ? undefined : linkWith({key: escaped(name)})} aria-current=${name === tree.selected}
+        title=${isCut ? 'This name is too long to be opened here.' : undefined}>
+      <${Badge} tone="type ${type}">${type}<//><span class="name">${preview(name.slice(parent.length)) || html`<i>(empty)</i>`}</span>
+      <span class="figure">${ttl >= 0 && `TTL ${duration(ttl)}`}</span><span class="figure">${size(bytes)}</span>
+    </a>
+  </div>`;
+
+function Level({prefix, tree}) {
+  const [limit, setLimit] = useState(100);
+  const walk = useWalk({...tree.query, prefix, limit});
+  return html`<${Loaded} from=${walk} needs=${WALK_NEEDS}>${({keys, bytes, slots, prefixes, leaves, leafKeys, isPartial}) => html`
+    ${(!prefix || !walk.isDone) && html`
+      <div class="summary" role="status">
+        <span class="wide"><b>${counted(keys, 'key')}</b> · ${size(bytes)}${!walk.isDone && ` so far; ${percent(slots / SLOTS)} counted`}</span>
+        <span class="figure">Keys</span><span class="figure">Memory</span>
+      </div>`}
+    ${keys === 0 && walk.isDone && html`
+      <${Empty} title="No keys">${tree.query.match || tree.query.type ? 'No key that you may read fits this filter.' : 'There are none here that you may read.'}<//>`}
+    ${prefixes.map(each => html`<${Prefix} key=${each.name} prefix=${each} parent=${prefix} isPartial=${isPartial} total=${bytes} tree=${tree} />`)}
+    ${leaves.map(leaf => html`<${Leaf} key=${leaf.name} leaf=${leaf} parent=${prefix} tree=${tree} />`)}
+    ${(isPartial || leafKeys > leaves.length) && html`
+      <div class="summary">
+        ${isPartial ? 'Only the largest prefixes are shown. ' : `${count(leaves.length)} of ${count(leafKeys)}. `}
+        ${limit < LIMIT_MAX ? html`<button class="link" onClick=${() => setLimit(LIMIT_MAX)}>Show more</button>` : 'A filter finds the others.'}
+      </div>`}`}
+  <//>`;
+}
+
+export function Keys({route}) {
+  const stores = useStores();
+  const [version, setVersion] = useState(0);
+  const onChange = () => setVersion(last => last + 1);
+  const {filter = '', type = '', order = 'NAME', delimiter = ':'} = route;
+  const store = route.store ?? stores.data?.[0]?.[0] ?? '';
+  const match = unescaped(filter && !/[*?[]/.test(filter) ? `*${filter}*` : filter);
+  const selected = route.key === undefined ? undefined : unescaped(route.key);
+  const onDelete = pattern => showDialog(html`<${DeleteDialog} store=${store} match=${pattern} type=${type} onChange=${onChange} />`);
+  const tree = {query: {store, match, type, order, delimiter: unescaped(delimiter), version}, selected, onDelete};
+  const tools = html`
+    <${StorePicker} stores=${stores.data ?? []} store=${store} />
+    <button onClick=${() => onDelete(match || '*')}>Delete matching…</button>
+    <button class="primary" onClick=${() => showDialog(html`<${NewKeyDialog} store=${store} onChange=${onChange} />`)}>New key</button>`;
+  return html`
+    <${Page} title="Keys" about="What is in it?" tools=${tools}>
+      <${Loaded} from=${stores}>${() => html`
+        <div class="split">
+          <${Card}>
+            <div class="toolbar">
+              <input key=${filter} type="search" class="wide" data-main aria-label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
+                defaultValue=${filter} onChange=${({target}) => go({filter: target.value || null})} />
+              <${Select} label="Type" value=${type} onChange=${type => go({type: type || null})}
+                options=${[['', 'All types'], ...Object.keys(TYPES).map(name => [name, name])]} />
+              <${Select} label="Order" value=${order} options=${ORDERS} onChange=${order => go({order})} />
+              <${Select} label="Grouping" value=${delimiter} options=${DELIMITERS} onChange=${delimiter => go({delimiter})} />
+              <${IconButton} icon="reload" label="Count again" onClick=${onChange} />
+            </div>
+            <div class="tree" onKeyDown=${moveFocus}><${Level} prefix="" tree=${tree} /></div>
+          <//>
+          ${selected === undefined
+            ? html`<${Card}><${Empty} title="No key is open">Choose one to see and edit its value.<//><//>`
+            : html`<${Value} key=${`${store} ${selected}`} store=${store} name=${selected} onChange=${onChange} />`}
+        </div>`}
+      <//>
+    <//>`;
+}

@@ -1,0 +1,77 @@
+// Is it healthy?
+import {call, infoFields, onNode, toMap} from './api.js';
+import {message} from './bytes.js';
+import {Chart} from './chart.js';
+import {compact, count, duration, nanos, percent, size} from './format.js';
+import {useLoad} from './hooks.js';
+import {Card, Empty, html, Loaded, NodePicker, Notice, Page, Stat, Tabs} from './ui.js';
+
+const POLL_MILLIS = 2000;
+const SAMPLES_MAX = 1800;
+const RANGES = {5: '5 min', 15: '15 min', 60: '1 hour'};
+const MEMORY_PARTS = ['keys', 'replication', 'clients', 'queries', 'events', 'other'];
+
+const mapColumns = (columns, change) => Object.fromEntries(Object.entries(columns).map(([name, values]) => [name, change(values, name)]));
+
+async function loadHistory(node, {signal, previous}) {
+  const added = toMap(await call(onNode(node, ['INFO.HISTORY', 'SINCE', previous?.time.at(-1) ?? 0]), {signal}));
+  return mapColumns(added, (values, name) => [...(previous?.[name] ?? []), ...values].slice(-SAMPLES_MAX));
+}
+
+function Warnings({node}) {
+  const warnings = useLoad(({signal}) => call(onNode(node, ['INFO.WARNINGS']), {signal}), [node], POLL_MILLIS);
+  return html`
+    <${Loaded} from=${warnings} needs="+info.warnings">${list => list.length === 0
+      ? !warnings.error && html`<${Notice} tone="good" title="Healthy. The server has no warnings." />`
+      : list.map(toMap).map(({severity, problem, remedy}) => html`
+        <${Notice} tone=${severity === 'critical' ? 'bad' : 'warning'} title=${message(problem)}>${message(remedy)}<//>`)}
+    <//>`;
+}
+
+function Figures({history, minutes}) {
+  if (history.time.length < 2) {
+    return html`<${Card}><${Empty} title="The server has just started">Its first figures come in a few seconds.<//><//>`;
+  }
+  const first = history.time.findIndex(time => time >= history.time.at(-1) - minutes * 60_000);
+  const shown = mapColumns(history, values => values.slice(first));
+  const rate = name => shown[name].map((value, at) => (1000 * value) / shown.millis[at]);
+  const hitRate = shown.hits.map((hits, at) => (hits + shown.misses[at] ? hits / (hits + shown.misses[at]) : null));
+  const now = mapColumns(shown, values => values.at(-1));
+  const used = MEMORY_PARTS.reduce((sum, part) => sum + now[`memory_${part}`], 0);
+  const chart = (title, format, series, options) => html`
+    <${Card} title=${title}>
+      <${Chart} x=${shown.time} format=${format} series=${Object.entries(series).map(([name, values]) => ({name, values}))} ...${options} />
+    <//>`;
+  return html`
+    <div class="stats">
+      <${Stat} label="Operations" value="${compact(rate('commands').at(-1))}/s" note="${count(now.clients)} connected" />
+      <${Stat} label="Hit rate" value=${percent(hitRate.at(-1))} note="${compact(rate('misses').at(-1))} misses/s" />
+      <${Stat} label="Latency, p99" value=${nanos(now.p99_ns)} note="median ${nanos(now.p50_ns)}" />
+      <${Stat} label="Memory" value=${size(used)} note=${now.memory_limit > 0 && `${percent(used / now.memory_limit)} of ${size(now.memory_limit)}`} />
+      <${Stat} label="Keys" value=${compact(now.keys)} note="${compact(rate('evicted').at(-1))} evicted/s" />
+    </div>
+    <div class="grid">
+      ${chart('Operations per second', compact, {commands: rate('commands'), errors: rate('errors')})}
+      ${chart('Hit rate', percent, {'reads that found their key': hitRate}, {top: 1})}
+      ${chart('Latency', nanos, {median: shown.p50_ns, p99: shown.p99_ns})}
+      ${chart('Memory by part', size, Object.fromEntries(MEMORY_PARTS.map(part => [part, shown[`memory_${part}`]])), {isStacked: true, isBytes: true})}
+      ${chart('Keys removed per second', compact, {evicted: rate('evicted'), expired: rate('expired')})}
+      ${shown.lag_bytes.some(lag => lag !== null)
+        ? chart('Replication lag', size, {'slowest replica': shown.lag_bytes}, {isBytes: true})
+        : html`<${Card} title="Replication lag"><${Empty} title="No replicas">No replica follows this server.<//><//>`}
+    </div>`;
+}
+
+export function Overview({route: {node, minutes}}) {
+  const range = Object.hasOwn(RANGES, minutes) ? minutes : '60';
+  const history = useLoad(options => loadHistory(node, options), [node], POLL_MILLIS);
+  const {data: info} = useLoad(async ({signal}) => infoFields(await call(onNode(node, ['INFO', 'server', 'replication']), {signal})), [node], 5000);
+  const about = info
+    ? `Hydrion ${info.hydrion_version} · ${info.role === 'master' ? 'primary' : 'replica'} on port ${info.tcp_port} · up ${duration(1000 * info.uptime_in_seconds)}`
+    : 'Is it healthy?';
+  return html`
+    <${Page} title="Overview" about=${about} tools=${html`<${NodePicker} node=${node} /><${Tabs} name="minutes" value=${range} options=${RANGES} />`}>
+      <${Warnings} node=${node} />
+      <${Loaded} from=${history} needs="+info.history">${data => html`<${Figures} history=${data} minutes=${range} />`}<//>
+    <//>`;
+}

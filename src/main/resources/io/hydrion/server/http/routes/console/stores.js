@@ -1,0 +1,126 @@
+// Is it the right size?
+import {all, call, onNode, pairs, toMap} from './api.js';
+import {escaped, preview} from './bytes.js';
+import {Chart} from './chart.js';
+import {ask} from './dialog.js';
+import {count, duration, nanos, percent, size} from './format.js';
+import {link, linkWith, useLoad, useState} from './hooks.js';
+import {Badge, Card, Empty, Facts, html, Loaded, Meter, NodePicker, Page, Problem, Table} from './ui.js';
+import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
+
+const SAMPLE_SECONDS = 5;
+const TOP = 10;
+
+const parameterOf = store => (store.number ? store.name : '');
+const keyLink = (store, name) => html`<a href=${link({view: 'keys', store, key: escaped(name)})}>${preview(name, 80)}</a>`;
+
+const usage = (used, limit) => html`
+  <div class="usage">${size(used)} <small>${limit ? `of ${size(limit)}` : 'no limit'}</small>${limit > 0 && html`<${Meter} share=${Number(used) / Number(limit)} />`}</div>`;
+
+function Curve({store}) {
+  const points = Object.entries(store)
+    .map(([name, ratio]) => [+/^estimated_hit_ratio_(.*)x$/.exec(name)?.[1], +ratio]).filter(([scale]) => scale);
+  if (points.length === 0) {
+    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'Only a store with a memory limit has one.'}<//>`;
+  }
+  const ratioAt = scale => percent(points.find(point => point[0] === scale)?.[1]);
+  return html`
+    <p>About <b>${ratioAt(1)}</b> of the reads hit with the present limit, <b>${ratioAt(2)}</b> would with twice the memory, and <b>${ratioAt(0.5)}</b> with half.</p>
+    <${Chart} key=${`${store.name} ${store.maxmemory}`} isDiscrete top=${1} format=${percent}
+      x=${points.map(([scale]) => Math.log2(scale))} formatX=${power => size(2 ** power * Number(store.maxmemory))}
+      series=${[{name: 'estimated hit rate', values: points.map(([, ratio]) => ratio)}]} />`;
+}
+
+function LargeKeys({store}) {
+  const walk = useWalk({store, order: 'BYTES', limit: TOP});
+  return html`<${Loaded} from=${walk} needs=${WALK_NEEDS}>${({leaves, slots}) => html`
+    <${Table} rows=${leaves} empty=${html`<${Empty} title="No keys" />`} columns=${[
+      {title: 'Key', kind: 'mono', cell: ({name, isCut}) => (isCut ? preview(name, 80) : keyLink(store, name))},
+      {title: 'Type', cell: ({type}) => html`<${Badge} tone="type ${type}">${type}<//>`},
+      {title: 'Memory', kind: 'number', cell: ({bytes}) => size(bytes)},
+    ]} />
+    ${!walk.isDone && html`<footer>${percent(slots / SLOTS)} counted</footer>`}`}
+  <//>`;
+}
+
+function HotKeys() {
+  const report = useLoad(async ({signal}) => {
+    const reply = await call(['HOTKEYS', 'GET'], {signal});
+    return reply && toMap(reply[0]);
+  }, [], 2000);
+  const [error, setError] = useState(null);
+  const start = () => call(['HOTKEYS', 'START', 'METRICS', 1, 'CPU', 'COUNT', TOP, 'DURATION', SAMPLE_SECONDS])
+    .then(() => setError(null), setError).then(report.reload);
+  const isActive = !!report.data?.['tracking-active'];
+  const button = html`<button disabled=${isActive || !!report.error} onClick=${start}>${isActive ? 'Measuring…' : `Measure for ${SAMPLE_SECONDS} s`}</button>`;
+  return html`
+    <${Card} title="Hot keys of this node, in all stores" tools=${button}>
+      ${error && html`<${Problem} error=${error} needs="+hotkeys" />`}
+      <${Loaded} from=${report} needs="+hotkeys">${data => html`
+        <${Table} rows=${pairs(data?.['by-cpu-time-us'] ?? [])}
+          empty=${html`<${Empty} title="None measured">Measuring costs a little for each command, so it runs on request.<//>`}
+          columns=${[
+            {title: 'Key', kind: 'mono', cell: ([name]) => preview(name, 80)},
+            {title: 'CPU time', kind: 'number', cell: ([, micros]) => nanos(1000 * micros)},
+            {title: 'Share', kind: 'number', cell: ([, micros]) => percent(micros / (data['all-commands-all-slots-us'] || NaN))},
+          ]} />`}
+      <//>
+    <//>`;
+}
+
+function Details({store, onChange}) {
+  const alter = () => ask({
+    title: `The memory limit of ${store.name}`, confirm: 'Change', isDanger: true,
+    text: 'A size such as 200mb, or 0 for none. A lower limit may evict keys at once.',
+    fields: [{label: 'Limit', value: store.maxmemory}],
+    action: limit => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit]).then(onChange),
+  });
+  return html`
+    <div class="grid two">
+      <${Card} title="Hit rate over memory: ${store.name}"><${Curve} store=${store} /><//>
+      <${Card} title="Limits of ${store.name}" tools=${html`<button onClick=${alter}>Change the limit</button>`}>
+        <${Facts} facts=${{
+          Memory: store.maxmemory ? size(store.maxmemory) : 'no limit',
+          Disk: store.engine === 'memory' ? 'not used' : store.maxdisk ? size(store.maxdisk) : 'no limit',
+          'Default TTL': store.ttl ? duration(1000 * store.ttl) : 'none',
+          Policy: store.policy,
+          Compression: store.compression,
+          Persisted: store.persist,
+          'Keys that expire': count(store.expires),
+          Hits: count(store.hits),
+          Misses: count(store.misses),
+          'Rejected writes': count(store.rejected_writes),
+          ...(store.tier_status && {'Disk tier': escaped(store.tier_status)}),
+        }} />
+      <//>
+      <${Card} title="Largest keys of ${store.name}"><${LargeKeys} store=${parameterOf(store)} /><//>
+      <${HotKeys} />
+    </div>`;
+}
+
+export function Stores({route: {store: chosen, node}}) {
+  const stores = useLoad(async ({signal}) => {
+    const names = pairs(await call(['STORE.LIST'], {signal})).map(([name]) => name);
+    return (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
+  }, [node], 3000);
+  const hitRate = ({hits, misses}) => hits / (hits + misses);
+  return html`
+    <${Page} title="Stores" about="Is it the right size?" tools=${html`<${NodePicker} node=${node} />`}>
+      <${Loaded} from=${stores} needs="+store.list +store.info">${list => {
+        const shown = list.find(({name}) => name === chosen) ?? list.find(({maxmemory}) => maxmemory) ?? list[0];
+        return html`
+          <${Card}>
+            <${Table} rows=${list} max=${1000} columns=${[
+              {title: 'Store', by: ({name}) => name, cell: ({name}) => html`<a href=${linkWith({store: name})} aria-current=${name === shown.name}>${name}</a>`},
+              {title: 'Engine', cell: ({engine}) => html`<${Badge}>${engine}<//>`},
+              {title: 'Memory', by: store => store.used_memory, cell: store => usage(store.used_memory, store.maxmemory)},
+              {title: 'Disk', cell: store => (store.engine === 'memory' ? '–' : usage(store.used_disk, store.maxdisk))},
+              {title: 'Keys', kind: 'number', by: ({keys}) => keys, cell: ({keys}) => count(keys)},
+              {title: 'Hit rate', kind: 'number', by: store => hitRate(store) || 0, cell: store => percent(hitRate(store))},
+              {title: 'Evicted', kind: 'number', by: store => store.evicted_keys, cell: store => count(store.evicted_keys)},
+            ]} />
+          <//>
+          ${shown && html`<${Details} store=${shown} onChange=${stores.reload} />`}`;
+      }}<//>
+    <//>`;
+}

@@ -1,0 +1,101 @@
+// The commands that read and change each type. A change keeps the times to live of key and field.
+//
+// page(key, from, count) is the command for a page, and rows(reply, from, count) makes {rows, next} of
+// its reply. A row has a cell for each column. add(key, …fields), edit(key, row, value) and
+// remove(key, row) are commands; edit replaces the last cell. They reply nil or 0 if they do nothing.
+import {call, Failure, pairs} from './api.js';
+
+const VALUE = {label: 'Value', isLong: true};
+
+// Other clients shift the elements of a list, so the check and the change must be one step.
+const IF_AT_INDEX = "if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])";
+
+// SET would drop the content type of a document.
+const REPLACE_DOCUMENT = `local value, type, ttl = unpack(redis.call('CACHE.GET', KEYS[1]) or {})
+if value ~= ARGV[1] then return 0 end
+local expiry = ttl < 0 and {} or {'PX', math.max(ttl, 1)}
+return redis.call('CACHE.SET', KEYS[1], ARGV[2], type, unpack(expiry))`;
+
+const scanned = toRows => ([cursor, items]) => ({rows: toRows(items), next: cursor === '0' ? null : cursor});
+const ranked = toRows => (items, from, count) => {
+  const rows = toRows(items, from);
+  return {rows: rows.slice(0, count), next: rows.length > count ? from + count : null};
+};
+
+export const TYPES = {
+  string: {
+    fields: [VALUE],
+    add: (key, value) => ['SET', key, value, 'NX'],
+    replace: (key, old, value, contentType) =>
+      contentType ? ['EVAL', REPLACE_DOCUMENT, 1, key, old, value] : ['SET', key, value, 'IFEQ', old, 'KEEPTTL'],
+  },
+  hash: {
+    length: 'HLEN', noun: 'field', columns: ['Field', 'Value'], fields: [{label: 'Field'}, VALUE],
+    page: (key, from, count) => ['HSCAN', key, from, 'COUNT', count],
+    rows: scanned(pairs),
+    add: (key, field, value) => ['HSETNX', key, field, value],
+    current: (key, [field]) => ['HGET', key, field],
+    edit: (key, [field], value) => ['HSETEX', key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, value],
+    remove: (key, [field]) => ['HDEL', key, field],
+  },
+  list: {
+    length: 'LLEN', noun: 'element', columns: ['Index', 'Value'], fields: [VALUE],
+    page: (key, from, count) => ['LRANGE', key, from, from + count],
+    rows: ranked((items, from) => items.map((item, at) => [from + at, item])),
+    add: (key, value) => ['RPUSH', key, value],
+    edit: (key, [index, old], value) => ['EVAL', `${IF_AT_INDEX} return 1`, 1, key, index, old, value],
+    remove: (key, [index, old]) => [
+      'EVAL', `${IF_AT_INDEX} return redis.call('LREM', KEYS[1], 1, ARGV[3])`, 1, key, index, old,
+      `removed ${crypto.getRandomValues(new Uint32Array(4))}`,
+    ],
+  },
+  set: {
+    length: 'SCARD', noun: 'member', columns: ['Member'], fields: [{label: 'Member', isLong: true}],
+    page: (key, from, count) => ['SSCAN', key, from, 'COUNT', count],
+    rows: scanned(items => items.map(item => [item])),
+    add: (key, member) => ['SADD', key, member],
+    remove: (key, [member]) => ['SREM', key, member],
+  },
+  zset: {
+    length: 'ZCARD', noun: 'member', columns: ['Member', 'Score'], fields: [{label: 'Member', isLong: true}, {label: 'Score'}],
+    page: (key, from, count) => ['ZRANGE', key, from, from + count, 'WITHSCORES'],
+    rows: ranked(pairs),
+    add: (key, member, score) => ['ZADD', key, 'NX', score, member],
+    current: (key, [member]) => ['ZSCORE', key, member],
+    edit: (key, [member], score) => ['ZADD', key, 'XX', 'CH', score, member],
+    remove: (key, [member]) => ['ZREM', key, member],
+  },
+  stream: {
+    length: 'XLEN', noun: 'record', columns: ['ID', 'Fields'], fields: [{label: 'Field'}, VALUE],
+    page: (key, from, count) => ['XREVRANGE', key, from || '+', '-', 'COUNT', count + 1],
+    rows: (items, from, count) => ({
+      rows: items.slice(0, count).map(([id, fields]) => [id, pairs(fields).map(pair => pair.join(': ')).join(', ')]),
+      next: items[count]?.[0] ?? null,
+    }),
+    add: (key, field, value) => ['XADD', key, '*', field, value],
+    remove: (key, [id]) => ['XDEL', key, id],
+  },
+  array: {
+    length: 'ARCOUNT', noun: 'element', columns: ['Index', 'Value'], fields: [{label: 'Index'}, VALUE],
+    page: (key, from, count) => ['ARSCAN', key, from, 2n ** 64n - 2n, 'LIMIT', count + 1],
+    rows: (items, from, count) => ({rows: items.slice(0, count), next: items[count]?.[0] ?? null}),
+    add: (key, index, value) => ['ARSET', key, index, value],
+    occupant: (key, index) => ['ARGET', key, index],
+    current: (key, [index]) => ['ARGET', key, index],
+    edit: (key, [index], value) => ['ARMSET', key, index, value],
+    remove: (key, [index]) => ['ARDEL', key, index],
+  },
+  table: {
+    page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
+    rows: ([columns, , items], from, count) => ({columns, ...ranked(rows => rows)(items, from, count)}),
+  },
+};
+
+export const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
+
+/** Runs one of the changes above, and fails if it has done nothing. */
+export async function change(command, store) {
+  if (!(await call(command, {store})) && command[0] !== 'ARMSET') { // that counts only new elements
+    throw conflict();
+  }
+}

@@ -1,0 +1,183 @@
+package io.hydrion.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.hydrion.Hydrion;
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.awaitility.core.ThrowingRunnable;
+import org.jspecify.annotations.Nullable;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+import org.openqa.selenium.WebDriverException;
+import org.openqa.selenium.WebElement;
+import org.openqa.selenium.WindowType;
+import org.openqa.selenium.chrome.ChromeDriver;
+import org.openqa.selenium.chrome.ChromeDriverService;
+import org.openqa.selenium.chrome.ChromeOptions;
+import org.openqa.selenium.logging.LogEntry;
+import org.openqa.selenium.logging.LogType;
+
+/** A headless Chromium, used as a person would. Each step waits until the page is ready for it. */
+final class Browser implements AutoCloseable {
+  /** An open dialog hides the rest of the page. */
+  private static final String FIND =
+      """
+      const [selector, label, near] = arguments;
+      return [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(selector)].find(each =>
+        !each.disabled
+        && [each.ariaLabel, each.name, each.innerText.trim(), each.querySelector('.name')?.innerText].includes(label)
+        && (!near || each.closest('tr').innerText.includes(near)));
+      """;
+
+  private final ChromeDriver driver;
+
+  /** Skips the test if the programs are missing. */
+  Browser() {
+    ChromeOptions options =
+        new ChromeOptions()
+            .setBinary(program("chromium"))
+            .addArguments("--headless", "--disable-gpu", "--no-proxy-server")
+            .addArguments("--window-size=1400,1000", "--disable-dev-shm-usage");
+    if (System.getProperty("user.name").equals("root")) {
+      options.addArguments("--no-sandbox"); // it does not start otherwise
+    }
+    options.setCapability("goog:loggingPrefs", Map.of(LogType.BROWSER, "SEVERE"));
+    driver =
+        new ChromeDriver(
+            new ChromeDriverService.Builder()
+                .usingDriverExecutable(program("chromedriver"))
+                .withTimeout(Duration.ofMinutes(1))
+                .build(),
+            options);
+  }
+
+  private static File program(String name) {
+    List<Path> found =
+        Stream.of(System.getenv("PATH").split(File.pathSeparator))
+            .map(folder -> Path.of(folder, name))
+            .filter(Files::isExecutable)
+            .toList();
+    assumeTrue(!found.isEmpty(), "needs " + name);
+    return found.getFirst().toFile();
+  }
+
+  static void eventually(ThrowingRunnable check) {
+    await()
+        .pollInSameThread()
+        .pollDelay(Duration.ZERO)
+        .pollInterval(Duration.ofMillis(40))
+        .atMost(Duration.ofSeconds(60))
+        .ignoreExceptionsInstanceOf(WebDriverException.class) // the page has just changed
+        .untilAsserted(check);
+  }
+
+  /** Loads the console anew. */
+  void open(Hydrion server, String view) {
+    driver.get("about:blank");
+    driver.get("http://127.0.0.1:" + server.httpPort() + "/#/" + view);
+  }
+
+  /** Follows a link within the console. */
+  void go(String view) {
+    run("location.hash = '#/' + arguments[0]", view);
+  }
+
+  void logIn(String user, String password) {
+    type("user", user);
+    type("password", password + Keys.ENTER);
+  }
+
+  /** Runs a script in the page; a promise is awaited. */
+  @Nullable Object run(String script, Object... arguments) {
+    return driver.executeScript(script, arguments);
+  }
+
+  String text() {
+    return String.valueOf(run("return document.body.innerText"));
+  }
+
+  void sees(String... texts) {
+    eventually(() -> assertThat(text()).contains(texts));
+  }
+
+  void seesNo(String text) {
+    eventually(() -> assertThat(text()).doesNotContain(text));
+  }
+
+  void has(String selector, int count) {
+    eventually(() -> assertThat(driver.findElements(By.cssSelector(selector))).hasSize(count));
+  }
+
+  private WebElement find(String selector, String label, String near) {
+    Object found = run(FIND, selector, label, near);
+    assertThat(found).withFailMessage(() -> "no " + label + " in:\n" + text()).isNotNull();
+    return (WebElement) Objects.requireNonNull(found);
+  }
+
+  void click(String label) {
+    clickInRow("", label);
+  }
+
+  void clickInRow(String row, String label) {
+    eventually(() -> find("button, a", label, row).click());
+  }
+
+  /** Submits the dialog, and waits until it has closed. */
+  void confirm(String label) {
+    click(label);
+    eventually(
+        () -> assertThat(run("return document.querySelector('dialog')?.innerText")).isNull());
+  }
+
+  /** Replaces the text of a field. */
+  void type(String label, String text) {
+    append(label, Keys.chord(Keys.CONTROL, "a") + Keys.BACK_SPACE + text);
+  }
+
+  void append(String label, CharSequence keys) {
+    eventually(() -> find("input, textarea, select", label, "").sendKeys(keys));
+  }
+
+  void press(CharSequence keys) {
+    driver.switchTo().activeElement().sendKeys(keys);
+  }
+
+  void upload(Path file) {
+    has("input[type=file]", 1);
+    driver.findElement(By.cssSelector("input[type=file]")).sendKeys(file.toString());
+  }
+
+  /** Runs a step while another tab is in front. */
+  void whileHidden(Runnable step) {
+    String own = driver.getWindowHandle();
+    driver.switchTo().newWindow(WindowType.TAB);
+    try {
+      step.run();
+    } finally {
+      driver.close();
+      driver.switchTo().window(own);
+    }
+  }
+
+  /** Exceptions and violations of the content security policy since the last call. */
+  List<String> errors() {
+    return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
+        .map(LogEntry::getMessage)
+        .filter(message -> !message.contains("Failed to load resource"))
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    driver.quit();
+  }
+}

@@ -1,0 +1,526 @@
+package io.hydrion.console;
+
+import static io.hydrion.console.Browser.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.CommandException;
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.config.Config;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.Keys;
+
+/** The console in a real browser. */
+@Tag("long")
+@Timeout(180)
+class ConsoleTest {
+  private static final String MARKUP = "<img src=x onerror=alert(1)>";
+  private static final String ALL_BYTES =
+      IntStream.range(0, 256).mapToObj(Character::toString).collect(Collectors.joining());
+
+  @AutoClose private static Browser browser;
+
+  @AutoClose private final HttpServerFixture http = new HttpServerFixture();
+  private final HydrionClient client = http.server.client();
+
+  @BeforeAll
+  static void startBrowser() {
+    browser = new Browser();
+  }
+
+  @AfterEach
+  void nothingWasThrownOrBlocked() {
+    assertThat(browser.errors()).isEmpty();
+  }
+
+  /** Arguments and replies have a character for each byte. */
+  private String call(String... command) {
+    return text(client.call(Stream.of(command).map(Bytes::of).toArray(byte[][]::new)));
+  }
+
+  private static String text(@Nullable Object reply) {
+    return switch (reply) {
+      case byte[] bytes -> Bytes.string(bytes);
+      case List<?> list -> list.stream().map(ConsoleTest::text).collect(Collectors.joining(" "));
+      case null, default -> String.valueOf(reply);
+    };
+  }
+
+  private void open(String view) {
+    browser.open(http.server, view);
+  }
+
+  private static void showKey(String escaped) {
+    browser.go("keys?key=" + URLEncoder.encode(escaped, StandardCharsets.UTF_8));
+    eventually(
+        () ->
+            assertThat(browser.run("return document.querySelector('h2')?.innerText"))
+                .isEqualTo(escaped));
+  }
+
+  private static void editRow(String row, String field, String value) {
+    browser.clickInRow(row, "Edit");
+    browser.type(field, value);
+    browser.confirm("Save");
+    browser.sees(value);
+  }
+
+  @Test
+  void overview_chartsTheHistory_andWarnsWithARemedy() {
+    open("");
+    browser.sees("Healthy", "Hit rate", "Latency", "Memory by part", "No replicas");
+    browser.has("canvas", 5);
+
+    call("SET", "large", "x".repeat(2_000_000));
+    call("CONFIG", "SET", "maxmemory", "1mb");
+    browser.seesNo("Healthy");
+    browser.sees("maxmemory");
+
+    http.server.close();
+    browser.sees("Disconnected");
+  }
+
+  @Test
+  void keys_areCountedByPrefix_sorted_andDeletedAfterACount() {
+    IntStream.range(0, 150).forEach(i -> call("SET", "us*r:" + i, "x"));
+    call("SET", "user:small", "x", "EX", "1000");
+    call("SET", "user:large", "x".repeat(50_000));
+    call("SET", "user:brief", "x".repeat(500), "EX", "500");
+    open("keys?order=BYTES");
+    browser.sees("153 keys");
+    call("EVAL", "for i = 1, 20000 do redis.call('SET', 'z:' .. i, '') end", "0"); // several pages
+    browser.click("Count again");
+    browser.sees("20,153 keys", "20,000");
+    browser.click("user:");
+    eventually(() -> assertThat(browser.text()).containsSubsequence("large", "brief", "small"));
+    browser.append("Order", "Soonest");
+    browser.click("user:");
+    eventually(() -> assertThat(browser.text()).containsSubsequence("brief", "small", "large"));
+
+    browser.click("us*r:");
+    browser.sees("100 of 150");
+    browser.press(Keys.ARROW_LEFT);
+    browser.seesNo("100 of 150");
+    browser.click("Delete all in us*r:");
+    browser.sees("Delete 150 keys");
+    assertThat(call("DBSIZE")).isEqualTo("20153");
+    browser.confirm("Delete 150 keys");
+    assertThat(call("KEYS", "u*").split(" ", -1))
+        .containsExactlyInAnyOrder("user:small", "user:large", "user:brief");
+  }
+
+  @Test
+  void hostileNames_areShownAsText_andBytesSurviveAnEdit() {
+    String name = "\377\0\"\\" + Bytes.string(Bytes.utf8("é\u202e")) + "\r\n#&%";
+    call("SET", name, ALL_BYTES, "EX", "1000");
+    call("HSET", MARKUP, MARKUP, "<script>alert(2)</script>");
+    call("SET", "__proto__", "\357\273\277one\r\ntwo");
+    call("SET", "", "no name");
+    open("keys");
+    browser.click(MARKUP);
+    browser.sees("<script>alert(2)</script>");
+    browser.has("main img, main script", 0);
+
+    browser.click("\\xff\\x00\"\\\\é\\xe2\\x80\\xae\\r\\n#&%");
+    browser.sees("Binary");
+    browser.click("Edit");
+    browser.append("Value", "\\xfe");
+    browser.confirm("Save");
+    assertThat(call("GET", name)).isEqualTo(ALL_BYTES + "\376");
+    assertThat(call("TTL", name)).matches("\\d+");
+
+    showKey("__proto__"); // a text area would lose its mark of byte order, or its CR
+    browser.click("Edit");
+    browser.append("Value", "!");
+    browser.confirm("Save");
+    assertThat(call("GET", "__proto__")).isEqualTo("\357\273\277one\r\ntwo!");
+
+    browser.click("(empty)");
+    browser.sees("no name");
+    assertThat(call("DBSIZE")).isEqualTo("4");
+  }
+
+  @Test
+  void link_cannotAddCommandsToARequest() {
+    call("SET", "kept", "x");
+    String type = "x\"],[\"FLUSHALL".replace('"', '\u0122'); // whose low byte is a quote
+    open("keys?type=" + URLEncoder.encode(type, StandardCharsets.UTF_8));
+    browser.sees("An argument is not valid");
+    assertThat(call("DBSIZE")).isEqualTo("1");
+  }
+
+  @Test
+  void editors_keepLifetimesAndContentTypes_andRefuseStaleValues() {
+    call("CACHE.SET", "document", "old", "text/css", "PX", "1000000");
+    call("HSETEX", "hash", "EX", "1000", "FIELDS", "1", "f", "old");
+    call("RPUSH", "list", "same", "other", "same");
+    call("SET", "counter", "1");
+    call("SET", "large", "x".repeat(300_000) + "the end");
+    open("keys?key=document");
+    browser.click("Edit");
+    browser.type("Value", "new");
+    browser.confirm("Save");
+    assertThat(call("CACHE.GET", "document")).matches("new text/css \\d+");
+
+    showKey("hash");
+    editRow("old", "Value", "fresh");
+    assertThat(call("HTTL", "hash", "FIELDS", "1", "f")).matches("\\d+");
+
+    showKey("list");
+    browser.clickInRow("2", "Remove");
+    browser.confirm("Remove");
+    browser.sees("2 elements");
+    browser.clickInRow("other", "Edit");
+    call("LPUSH", "list", "first");
+    browser.type("Value", "lost");
+    browser.click("Save");
+    browser.sees("Nothing was changed");
+    assertThat(call("LRANGE", "list", "0", "-1")).isEqualTo("first same other");
+    browser.confirm("Cancel");
+
+    showKey("counter");
+    browser.click("Edit");
+    call("INCR", "counter");
+    browser.click("Save");
+    browser.sees("Nothing was changed");
+    browser.confirm("Cancel");
+
+    showKey("large");
+    browser.sees("Too large to edit");
+    assertThat(browser.text()).doesNotContain("Edit", "the end");
+    browser.click("Next");
+    browser.sees("the end");
+  }
+
+  @Test
+  void eachType_isShownInPages_andChanged() {
+    IntStream.range(0, 101).forEach(i -> call("ZADD", "zset", "" + i, "m" + i));
+    call("SADD", "set", "only");
+    call("XADD", "stream", "1-1", "f", "v");
+    call("ARSET", "array", "9007199254740993", "far");
+    call("TABLE.LOAD", "table", "n\n9223372036854775807\n");
+    open("keys?key=zset");
+    browser.sees("101 members", "m99");
+    browser.click("Next");
+    editRow("m100", "Score", "100.5");
+    assertThat(call("ZCOUNT", "zset", "100.5", "100.5")).isEqualTo("1");
+
+    showKey("set");
+    browser.click("Add");
+    browser.type("Member", "second");
+    browser.confirm("Add");
+    browser.sees("2 members");
+
+    showKey("stream");
+    browser.clickInRow("f: v", "Remove");
+    browser.confirm("Remove");
+    assertThat(call("XLEN", "stream")).isEqualTo("0");
+
+    showKey("array");
+    editRow("9007199254740993", "Value", "near");
+    assertThat(call("ARGET", "array", "9007199254740993")).isEqualTo("near");
+
+    showKey("table");
+    browser.sees("9223372036854775807");
+
+    browser.click("New key");
+    browser.append("Type", "hash");
+    browser.type("Name", "made");
+    browser.type("Field", "f");
+    browser.confirm("Create");
+    browser.sees("1 field");
+    browser.click("TTL");
+    browser.type("Seconds", "1000");
+    browser.confirm("Save");
+    browser.click("Rename");
+    browser.type("Name", "renamed");
+    browser.confirm("Rename");
+    assertThat(call("TTL", "renamed")).matches("\\d+");
+    showKey("renamed");
+    browser.click("Delete");
+    browser.confirm("Delete");
+    assertThat(call("EXISTS", "made", "renamed")).isEqualTo("0");
+  }
+
+  @Test
+  void stores_showLimitsCurveAndKeys_andADroppedOneIsNotMistakenForAnother() {
+    call("SET", "page", "of database 0");
+    call("STORE.CREATE", "pages", "MAXMEMORY", "2mb");
+    call("SELECT", "pages");
+    call("SET", "page", "x".repeat(10_000));
+    for (int i = 0; i < 5000; i++) {
+      call("SET", "small:" + i, "x");
+      call("GET", "small:" + i);
+    }
+    open("stores");
+    browser.sees("of 2 MB", "5,001", "would with twice the memory");
+    browser.click("Measure for 5 s");
+    eventually(
+        () -> {
+          call("GET", "often-read");
+          assertThat(browser.text()).contains("often-read");
+        });
+    browser.click("Change the limit");
+    browser.type("Limit", "4mb");
+    browser.confirm("Change");
+    browser.sees("of 4 MB");
+
+    browser.click("page");
+    browser.click("Delete");
+    call("SELECT", "0");
+    call("STORE.DROP", "pages");
+    browser.click("Delete");
+    browser.sees("That did not work");
+    assertThat(call("GET", "page")).isEqualTo("of database 0");
+  }
+
+  @Test
+  void workbench_completesAndRunsCommands() {
+    open("workbench");
+    browser.type("Command", "incrb");
+    browser.sees("INCRBYFLOAT");
+    browser.press(Keys.TAB);
+    browser.sees("INCRBY key increment");
+    browser.press("\"n \\xff\" 9223372036854775807" + Keys.ENTER);
+    browser.sees("(integer) 9223372036854775807");
+    assertThat(call("EXISTS", "n \377")).isEqualTo("1");
+
+    browser.press("" + Keys.ARROW_UP);
+    browser.press(Keys.ENTER);
+    browser.sees("(error) ERR increment or decrement would overflow");
+
+    browser.type("Command", "flushall" + Keys.ENTER);
+    browser.sees("Run FLUSHALL?");
+    browser.confirm("Cancel");
+    assertThat(call("DBSIZE")).isEqualTo("1");
+  }
+
+  @Test
+  void sql_loadsAFile_andShowsGridChartAndPlan(@TempDir Path folder) throws IOException {
+    open("workbench?tab=sql");
+    browser.sees("None in this store");
+    browser.run(
+        """
+        const dataTransfer = new DataTransfer();
+        dataTransfer.items.add(new File([arguments[0]], 'towns.csv'));
+        document.querySelector('textarea').dispatchEvent(new DragEvent('drop', {dataTransfer, bubbles: true}));
+        """,
+        "city,land\nRome,Italy\nOslo,Norway\n");
+    browser.type("Table", "my towns");
+    browser.confirm("Load");
+    browser.type("SQL", "");
+    browser.upload(
+        Files.writeString(
+            folder.resolve("sales.csv"),
+            "day,city,price\n2024-01-01,Rome,20\n2024-01-02,Oslo,7\n2024-01-03,Rome,4\n"));
+    browser.confirm("Load");
+    browser.sees("sales is loaded: 3 rows");
+    browser.click("Run");
+    browser.click("Chart");
+    browser.has("canvas", 1);
+
+    browser.type(
+        "SQL",
+        "WITH s AS (SELECT city, price FROM sales WHERE EXTRACT(YEAR FROM day) > 0) SELECT land,"
+            + " SUM(price) FROM s, \"my towns\" t WHERE s.city = t.city GROUP BY land");
+    browser.click("Run");
+    browser.sees("Italy\t24");
+    browser.click("Chart");
+    browser.has("td.bar", 2);
+    browser.click("Plan");
+    browser.sees("Scan sales", "CPU:");
+
+    browser.type("SQL", "DELETE FROM sales WHERE city IN (SELECT city FROM \"my towns\")");
+    browser.click("Run");
+    browser.sees("Done: 3 rows.");
+  }
+
+  @Test
+  void events_areFollowed_butNothingIsAskedInAHiddenTab() {
+    open("events");
+    browser.sees("No events");
+    call("EVENT.APPEND", "orders/1", "the first", "TYPE", MARKUP);
+    browser.sees("the first", MARKUP);
+    call("EVENT.APPEND", "other", "the second");
+    browser.sees("the second");
+    browser.click("orders/1");
+    browser.sees("Next version", "the first");
+    call("EVENT.APPEND", "orders/1", "the third");
+    browser.sees("the third");
+    assertThat(browser.text()).doesNotContain("the second");
+
+    // The page's own timer, which is due after those of the polls, reports what they have asked.
+    browser.run(
+        """
+        const real = fetch;
+        let asked = 0;
+        document.addEventListener('visibilitychange', () => {
+          window.fetch = (...request) => (asked++, real(...request));
+          setTimeout(() => real(`set/asked/${asked}`, {method: 'POST'}), 3500);
+        }, {once: true});
+        """);
+    browser.whileHidden(
+        () -> {
+          eventually(() -> assertThat(call("EXISTS", "asked")).isEqualTo("1"));
+          call("EVENT.APPEND", "orders/1", "the fourth");
+        });
+    assertThat(call("GET", "asked")).isEqualTo("0");
+    browser.sees("the fourth");
+  }
+
+  @Test
+  void activity_listsClientsSlowCommandsQueriesDenialsAndSettings() {
+    call("CLIENT", "SETNAME", "<b>shop</b>");
+    call("CONFIG", "SET", "slowlog-log-slower-than", "0", "masterauth", "not-for-screens");
+    call("ECHO", MARKUP);
+    call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
+    http.get("/ping", "authorization", "Basic bWFsbG9yeTp4"); // mallory:x
+    open("cluster");
+    browser.sees("not in a cluster", "No replicas");
+    browser.press("7");
+    browser.sees("client|list", "<b>shop</b>");
+    browser.click("Slow commands");
+    browser.sees("ECHO " + MARKUP);
+    browser.click("Running queries");
+    browser.sees("No query is running");
+    browser.click("Denials");
+    browser.sees("mallory");
+    browser.click("Settings");
+    browser.sees("masterauth\t(hidden)\truntime", "http-max-body-size\t67108864");
+    browser.type("Filter", "slowlog-max-len");
+    browser.clickInRow("slowlog-max-len", "Change");
+    browser.type("Value", "77");
+    browser.confirm("Change");
+    browser.sees("slowlog-max-len\t77\truntime");
+  }
+
+  @Test
+  void readOnlyUser_seesOnlyItsKeys_changesNothing_andIsToldWhatItLacks() {
+    call("MSET", "shop:item", "a kettle", "salaries:boss", "much");
+    call("ACL", "SETUSER", "reader", "on", ">\303\244:b", "+@read", "~shop:*");
+    call("CONFIG", "SET", "requirepass", "other");
+    open("keys?key=shop:item");
+    browser.logIn("reader", "wrong");
+    browser.sees("Wrong user or password");
+    browser.logIn("reader", "ä:b");
+    browser.sees("1 key", "a kettle");
+    assertThat(browser.text()).doesNotContain("salaries");
+    assertThat(browser.run("return document.cookie + localStorage.length + sessionStorage.length"))
+        .isEqualTo("00");
+
+    browser.click("Delete");
+    browser.click("Delete");
+    browser.sees("not allowed", "'unlink'");
+    browser.confirm("Cancel");
+    browser.click("Delete matching…");
+    browser.click("Delete 1 key");
+    browser.sees("not allowed");
+    browser.confirm("Cancel");
+    assertThat(call("DBSIZE")).isEqualTo("2");
+
+    browser.click("Overview");
+    browser.sees("+info.history");
+    browser.click("Stores");
+    browser.sees("+store.info");
+    browser.click("Cluster");
+    browser.sees("+cluster|nodes");
+    browser.click("Events");
+    browser.sees("+event.readall");
+    browser.click("Activity");
+    browser.sees("+client|list");
+    browser.click("Workbench");
+    browser.type("Command", "get salaries:boss" + Keys.ENTER);
+    browser.sees("NOPERM");
+
+    call("ACL", "DELUSER", "reader");
+    browser.click("Keys");
+    browser.sees("Log in as an ACL user");
+  }
+
+  @Test
+  void scriptsThatClientsHaveStored_doNotRunInThePage() {
+    call("CACHE.SET", "evil.js", "window.hasRun = true", "text/javascript");
+    open("keys");
+    browser.sees("evil.js");
+    assertThat(
+            browser.run(
+                "return import('./cache/evil.js').catch(() => {}).then(() => 'hasRun' in window)"))
+        .isEqualTo(false);
+    assertThat(browser.errors()).anyMatch(error -> error.contains("Content Security Policy"));
+  }
+
+  private static Hydrion startNode() {
+    return Hydrion.start(
+        Config.builder()
+            .port(0)
+            .httpPort(0)
+            .bind("127.0.0.1")
+            .set("cluster-enabled", "yes")
+            .set("cluster-node-timeout", "4000")
+            .set("repl-diskless-sync-delay", "0")
+            .build());
+  }
+
+  private static String cluster(Hydrion node, String arguments) {
+    try {
+      return text(node.client().call(("CLUSTER " + arguments).split(" ", -1)));
+    } catch (CommandException refusal) {
+      return refusal.toString();
+    }
+  }
+
+  @Test
+  void cluster_isShownAndUsedAcrossFailovers() {
+    try (Hydrion own = startNode();
+        Hydrion primary = startNode();
+        Hydrion replica = startNode();
+        Hydrion spare = startNode()) {
+      cluster(own, "ADDSLOTSRANGE 0 8191");
+      String meet = "MEET 127.0.0.1 " + own.port() + " " + own.clusterPort();
+      for (Hydrion node : List.of(primary, replica, spare)) {
+        eventually(() -> assertThat(cluster(node, meet)).isEqualTo("OK"));
+      }
+      eventually(() -> assertThat(cluster(primary, "ADDSLOTSRANGE 8192 16383")).isEqualTo("OK"));
+      String follow = "REPLICATE " + cluster(primary, "MYID");
+      eventually(() -> assertThat(cluster(replica, follow)).isEqualTo("OK"));
+      browser.open(own, "cluster");
+      browser.sees("Serving", "Nodes without slots", "survives 1 failure", "leader", "0 B");
+      own.client().set("a", "outlives its primary");
+      own.client().set("b", "is on the other shard");
+
+      browser.clickInRow(":" + spare.port(), "Leave");
+      browser.confirm("Leave");
+      browser.seesNo(":" + spare.port());
+
+      browser.clickInRow(":" + replica.port(), "Fail over");
+      browser.confirm("Fail over");
+      browser.sees(replica.port() + "\tprimary", primary.port() + "\treplica\tok");
+
+      eventually(() -> assertThat(cluster(own, "INFO")).contains("cluster_quorum_tolerance:1"));
+      replica.close();
+      browser.sees("1 failed", primary.port() + "\tprimary");
+      browser.click("Keys");
+      browser.sees("2 keys");
+      browser.click("a");
+      browser.sees("outlives its primary");
+    }
+  }
+}
