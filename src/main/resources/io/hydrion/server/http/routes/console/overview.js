@@ -8,6 +8,8 @@ import {Card, Empty, html, Loaded, NodePicker, Notice, Page, Stat, Tabs} from '.
 
 const POLL_MILLIS = 2000;
 const SAMPLES_MAX = 1800;
+const POINTS_MAX = 150;
+const COUNTS = ['millis', 'commands', 'hits', 'misses', 'evicted', 'expired', 'errors'];
 const RANGES = {5: '5 min', 15: '15 min', 60: '1 hour'};
 const MEMORY_PARTS = ['keys', 'replication', 'clients', 'queries', 'events', 'other'];
 
@@ -16,6 +18,16 @@ const mapColumns = (columns, change) => Object.fromEntries(Object.entries(column
 async function loadHistory(node, {signal, previous}) {
   const added = toMap(await call(onNode(node, ['INFO.HISTORY', 'SINCE', previous?.time.at(-1) ?? 0]), {signal}));
   return mapColumns(added, (values, name) => [...(previous?.[name] ?? []), ...values].slice(-SAMPLES_MAX));
+}
+
+/** Fewer points for a chart: counts are added, and of levels and latencies the highest stays. */
+function thinned(history) {
+  const width = POLL_MILLIS * Math.ceil(history.time.length / POINTS_MAX);
+  const groups = [...Map.groupBy(history.time.keys(), at => Math.floor(history.time[at] / width)).values()];
+  return mapColumns(history, (values, name) => groups.map(group => {
+    const known = group.map(at => values[at]).filter(value => value !== null);
+    return known.length === 0 ? null : COUNTS.includes(name) ? known.reduce((a, b) => a + b) : Math.max(...known);
+  }));
 }
 
 function Warnings({node}) {
@@ -33,10 +45,11 @@ function Figures({history, minutes}) {
     return html`<${Card}><${Empty} title="The server has just started">Its first figures come in a few seconds.<//><//>`;
   }
   const first = history.time.findIndex(time => time >= history.time.at(-1) - minutes * 60_000);
-  const shown = mapColumns(history, values => values.slice(first));
+  const shown = thinned(mapColumns(history, values => values.slice(first)));
   const rate = name => shown[name].map((value, at) => (1000 * value) / shown.millis[at]);
   const hitRate = shown.hits.map((hits, at) => (hits + shown.misses[at] ? hits / (hits + shown.misses[at]) : null));
-  const now = mapColumns(shown, values => values.at(-1));
+  const now = mapColumns(history, values => values.at(-1));
+  const rateNow = name => compact((1000 * now[name]) / now.millis);
   const used = MEMORY_PARTS.reduce((sum, part) => sum + now[`memory_${part}`], 0);
   const chart = (title, format, series, options) => html`
     <${Card} title=${title}>
@@ -44,11 +57,11 @@ function Figures({history, minutes}) {
     <//>`;
   return html`
     <div class="stats">
-      <${Stat} label="Operations" value="${compact(rate('commands').at(-1))}/s" note="${count(now.clients)} connected" />
-      <${Stat} label="Hit rate" value=${percent(hitRate.at(-1))} note="${compact(rate('misses').at(-1))} misses/s" />
+      <${Stat} label="Operations" value="${rateNow('commands')}/s" note="${count(now.clients)} connected" />
+      <${Stat} label="Hit rate" value=${percent(now.hits / (now.hits + now.misses))} note="${rateNow('misses')} misses/s" />
       <${Stat} label="Latency, p99" value=${nanos(now.p99_ns)} note="median ${nanos(now.p50_ns)}" />
       <${Stat} label="Memory" value=${size(used)} note=${now.memory_limit > 0 && `${percent(used / now.memory_limit)} of ${size(now.memory_limit)}`} />
-      <${Stat} label="Keys" value=${compact(now.keys)} note="${compact(rate('evicted').at(-1))} evicted/s" />
+      <${Stat} label="Keys" value=${compact(now.keys)} note="${rateNow('evicted')} evicted/s" />
     </div>
     <div class="grid">
       ${chart('Operations per second', compact, {commands: rate('commands'), errors: rate('errors')})}
