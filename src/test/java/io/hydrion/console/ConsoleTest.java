@@ -488,6 +488,7 @@ class ConsoleTest {
   }
 
   @Test
+  @SuppressWarnings("try") // one node is closed early
   void cluster_isShownAndUsedAcrossFailovers() {
     try (Hydrion own = startNode();
         Hydrion primary = startNode();
