@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,7 +94,39 @@ public final class Settings implements SettingsView {
 
   /** Whether the configuration that the server has started with sets a directive. */
   public boolean isExplicit(Directive<?> directive) {
-    return config.explicit[directive.index()];
+    return config.origins[directive.index()] != null;
+  }
+
+  /**
+   * Where the value of a directive comes from.
+   *
+   * @param source that of an {@link Origin}; "default"; or "runtime" if it is no longer the value
+   *     that the server has started with
+   * @param location the file and line; empty: none
+   */
+  public record Source(
+      String name, String source, String location, String defaultValue, boolean isMutable) {}
+
+  /** CONFIG SOURCES: those of the directives that match, also hidden ones, without aliases. */
+  public List<Source> sources(List<String> patterns) {
+    List<String> pairs = get(patterns, true);
+    return IntStream.range(0, pairs.size() / 2)
+        .mapToObj(i -> pairs.get(2 * i).toLowerCase(Locale.ROOT))
+        .map(name -> Directive.of(name).name())
+        .distinct()
+        .map(name -> source(Directive.of(name)))
+        .toList();
+  }
+
+  private Source source(Directive<?> directive) {
+    boolean isChanged = !value(directive).equals(config.values[directive.index()]);
+    Origin origin = isChanged ? null : config.origins[directive.index()];
+    return new Source(
+        directive.name(),
+        isChanged ? "runtime" : origin == null ? "default" : origin.source(),
+        origin == null ? "" : origin.location(),
+        directive.kind().format(directive.defaultValue()),
+        directive.mutability() != Directive.Mutability.IMMUTABLE);
   }
 
   /** Whether a port directive means any free port. Otherwise 0 disables the port, as in Redis. */
@@ -140,11 +173,15 @@ public final class Settings implements SettingsView {
    * that way.
    */
   public List<String> get(List<String> patterns) {
+    return get(patterns, false);
+  }
+
+  private List<String> get(List<String> patterns, boolean withHidden) {
     Map<String, List<String>> matches = new LinkedHashMap<>();
     Object[] now = values;
     for (String pattern : patterns) {
       if (Glob.isPattern(pattern)) {
-        getMatching(pattern.toLowerCase(Locale.ROOT), now, matches);
+        getMatching(pattern.toLowerCase(Locale.ROOT), withHidden, now, matches);
       } else {
         Directive<?> directive = Directive.find(pattern);
         if (directive != null && !directive.statement()) {
@@ -155,9 +192,10 @@ public final class Settings implements SettingsView {
     return matches.values().stream().flatMap(List::stream).toList();
   }
 
-  private static void getMatching(String pattern, Object[] now, Map<String, List<String>> matches) {
+  private static void getMatching(
+      String pattern, boolean withHidden, Object[] now, Map<String, List<String>> matches) {
     for (Directive<?> directive : Directive.all()) {
-      if (directive.hidden() || directive.statement()) {
+      if ((directive.hidden() && !withHidden) || directive.statement()) {
         continue;
       }
       if (Glob.matches(pattern, directive.name())) {
