@@ -345,6 +345,12 @@ class ClusterEventsTest extends TwoNodes {
     }
     assertThat(send(request(first, "/subscribe/streams/a?from=1"))).contains("are damaged");
     assertThat(call(second, "CLUSTER PROBLEMS")).contains("has damaged events", "check-log");
+    call(second, "SET a overwritten-value");
+    call(second, "SAVE");
+    call(second, "SET a new");
+    assertThat(filesWith(second, "overwritten-value")).isNotEmpty();
+    assertThat(call(second, "DISK.PURGE")).contains("may still be on disk", "are damaged");
+    assertThat(filesWith(second, "overwritten-value")).isEmpty();
     try (RawSocket backup = new RawSocket(second.port())) {
       backup.call("REPLCONF", "capa", "events");
       assertThat(backup.call("PSYNC", "?", "-1")).contains("-IOERR", "damaged", "check-log");

@@ -3,8 +3,10 @@ package io.hydrion.command.server;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.event.service.EventService;
 import io.hydrion.persistence.lifecycle.DatasetPurge;
+import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -110,10 +112,14 @@ public final class DiskPurge implements AutoCloseable {
       dataset.checkAborted();
     } while (!expiry.get().join()); // a snapshot would have expired keys
     SlotMigrations mover = migrations.get();
-    if (mover != null) {
-      mover.dropHiddenCopies();
-    }
     IOException left = null;
+    try {
+      if (mover != null) {
+        mover.dropHiddenCopies();
+      }
+    } catch (LogDamageException | EncryptionException e) {
+      left = e; // it reads all events
+    }
     try {
       events.purge();
     } catch (IOException e) {

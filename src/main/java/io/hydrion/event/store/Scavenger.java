@@ -13,6 +13,7 @@ import io.hydrion.event.segment.SegmentRewrite;
 import io.hydrion.event.segment.SegmentWriter;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.time.Clock;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -152,7 +153,7 @@ final class Scavenger {
       throw new IOException(
           "%s. Not all could be removed; %d files were rewritten.%s"
               .formatted(
-                  first.getMessage(),
+                  Printable.withoutDirectories(String.valueOf(first.getMessage())),
                   count,
                   DiskHealth.isDamage(first) ? " " + DiskHealth.REMEDY : ""),
           first);

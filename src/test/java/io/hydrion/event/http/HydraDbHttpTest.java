@@ -298,7 +298,16 @@ class HydraDbHttpTest {
     try (BufferedReader one = subscribe("/subscribe/streams/a", "authorization", login)) {
       http.server.client().call(revocation.split(" "));
       http.server.client().call("EVENT.APPEND", "a", "secret");
-      assertThatThrownBy(() -> next(one)).isInstanceOf(IOException.class);
+      if (revocation.contains("resetkeys")) {
+        assertThat(one.lines())
+            .contains("event: error")
+            .filteredOn(line -> line.startsWith("data:"))
+            .singleElement()
+            .asString()
+            .contains("NOPERM", "\"final\":true");
+      } else {
+        assertThatThrownBy(() -> next(one)).isInstanceOf(IOException.class);
+      }
     }
   }
 
