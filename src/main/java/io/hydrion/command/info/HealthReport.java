@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.config.Settings;
+import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
@@ -86,7 +87,7 @@ final class HealthReport {
           critical(
               "events-damaged",
               "Files of the event store are damaged.",
-              "The server's log names them. Restore them from a replica or a backup."));
+              "The server's log names them. " + DiskHealth.REMEDY));
     } else if (!sources.areEventsWritable().getAsBoolean()) {
       found.add(critical("events-failed", "Events cannot be written.", REPAIR_DISK));
     }
