@@ -128,6 +128,46 @@ class ConsoleTest {
   }
 
   @Test
+  void deletion_takesTheFilterAsItIsTyped_andLongNames() {
+    call("MSET", "App\\Models:1", "", "AppModels:1", "", "App\\Models:" + "x".repeat(2000), "");
+    call(
+        "EVAL",
+        "for i = 1, 2500 do redis.call('SET', ARGV[1] .. i, '') end",
+        "0",
+        "{a}App\\Models");
+    open("keys");
+    browser.sees("2,503 keys");
+    browser.run("document.querySelector('[aria-label=Filter]').value = 'App\\\\Models'");
+    browser.click("Delete matching…");
+    browser.confirm("Delete 2,502 keys");
+    assertThat(call("KEYS", "*")).isEqualTo("AppModels:1");
+  }
+
+  @Test
+  void removal_changesNothingWhenItIsRefused_andNeedsNoMemory() {
+    call("RPUSH", "list", "same", "same", "same", "last");
+    call("HSET", "hash", "f", "old");
+    open("keys?key=hash");
+    browser.clickInRow("old", "Remove");
+    call("HSET", "hash", "f", "new");
+    browser.run("document.querySelector('dialog form').requestSubmit()");
+    browser.sees("Nothing was changed");
+    browser.confirm("Cancel");
+
+    showKey("list");
+    call("ACL", "SETUSER", "default", "-lrem");
+    browser.clickInRow("1", "Remove");
+    browser.run("document.querySelector('dialog form').requestSubmit()");
+    browser.sees("'lrem'");
+    browser.confirm("Cancel");
+    call("ACL", "SETUSER", "default", "+lrem");
+    call("CONFIG", "SET", "maxmemory", "1");
+    browser.clickInRow("last", "Remove");
+    browser.confirm("Remove");
+    assertThat(call("LRANGE", "list", "0", "-1")).isEqualTo("same same same");
+  }
+
+  @Test
   void hostileNames_areShownAsText_andBytesSurviveAnEdit() {
     String name = "\377\0\"\\" + Bytes.string(Bytes.utf8("é\u202e")) + "\r\n#&%";
     call("SET", name, ALL_BYTES, "EX", "1000");
@@ -293,6 +333,15 @@ class ConsoleTest {
   }
 
   @Test
+  void plainCache_showsTheServersFigures() {
+    call("CONFIG", "SET", "maxmemory", "14mb");
+    call("SET", "k", "v");
+    call("MGET", "k", "k", "k", "missing");
+    open("stores");
+    browser.sees("of 14 MB", "75%");
+  }
+
+  @Test
   void workbench_completesAndRunsCommands() {
     open("workbench");
     browser.type("Command", "incrb");
@@ -306,6 +355,14 @@ class ConsoleTest {
     browser.press("" + Keys.ARROW_UP);
     browser.press(Keys.ENTER);
     browser.sees("(error) ERR increment or decrement would overflow");
+
+    browser.type("Command", "multi" + Keys.ENTER);
+    browser.sees("Nothing was run");
+    browser.type("Command", "select 3" + Keys.ENTER);
+    eventually(
+        () -> assertThat(browser.run("return location.hash")).asString().contains("store=3"));
+    browser.type("Command", "set a\u3000b \"\\b\"" + Keys.ENTER);
+    eventually(() -> assertThat(call("INFO", "keyspace")).contains("db3:keys=1"));
 
     browser.type("Command", "flushall" + Keys.ENTER);
     browser.sees("Run FLUSHALL?");

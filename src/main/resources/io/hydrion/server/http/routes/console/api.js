@@ -32,11 +32,12 @@ export async function request(path, {headers, ...options} = {}) {
   if (response.status === 401 && sent === authorization) {
     dispatchEvent(new Event('unauthorized'));
   }
-  throw new Failure(body.error ?? `OFFLINE The server has answered with status ${response.status}.`);
+  const failure = new Failure(body.error ?? `OFFLINE The server has answered with status ${response.status}.`);
+  throw Object.assign(failure, {mayHaveRun: response.status >= 500});
 }
 
 function offline() {
-  throw new Failure('OFFLINE The server has not answered.');
+  throw Object.assign(new Failure('OFFLINE The server has not answered.'), {mayHaveRun: true});
 }
 
 /** Runs commands on one connection, and returns their replies, with a Failure for each error. */

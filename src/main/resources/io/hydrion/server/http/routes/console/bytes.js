@@ -66,3 +66,10 @@ export const message = bytes => plainText(bytes.replaceAll('\r\n', '\n')) ?? esc
 
 /** The pattern that matches only these bytes. */
 export const literalPattern = bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
+
+/** The pattern for a filter. A word may be anywhere in a name; a backslash that escapes nothing is itself. */
+export function patternOf(filter) {
+  const parts = filter.split(/(\\\\|\\[*?[\]]|[*?[\]])/);
+  const pattern = parts.map((part, at) => (at % 2 ? part : literalPattern(unescaped(part)))).join('');
+  return !filter || parts.some(part => /^[*?[]$/.test(part)) ? pattern : `*${pattern}*`;
+}

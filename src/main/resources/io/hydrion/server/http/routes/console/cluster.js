@@ -60,7 +60,9 @@ function Nodes({cluster, onChange}) {
     return denial ? Promise.reject(denial) : new Map(roles.flatMap(lagsOf));
   }, primaries, POLL_MILLIS);
   const table = (ids, shard) => {
-    const state = node => (node.failed ? ['bad', 'failed'] : shard && node.primary && !shard.replicasInSync.includes(node.id) ? ['warning', 'not in sync'] : ['good', 'ok']);
+    const state = node => (node.failed ? ['bad', 'failed']
+      : !cluster.leader && node.id !== cluster.self ? ['warning', 'unknown'] // failures are decided by a majority
+      : shard && node.primary && !shard.replicasInSync.includes(node.id) ? ['warning', 'not in sync'] : ['good', 'ok']);
     return html`<${Table} rows=${ids.map(nodeOf)} columns=${[
       {title: 'Node', kind: 'mono node', cell: node => html`
         <a href=${link({view: 'overview', node: node.id === cluster.self ? null : node.id})} title=${node.id}>${address(node)}</a>
@@ -76,13 +78,13 @@ function Nodes({cluster, onChange}) {
   const inShards = cluster.shards.flatMap(({primary, replicas}) => [primary, ...replicas]);
   const spare = cluster.members.map(({id}) => id).filter(id => !inShards.includes(id));
   const zonesOf = ids => new Set(ids.map(id => nodeOf(id).zone)).size;
-  const isInOneZone = ({primary, replicas}) => zonesOf(inShards) > 1 && zonesOf([primary, ...replicas]) === 1;
+  const isInOneZone = ({primary, replicas}) => replicas.length > 0 && zonesOf(inShards) > 1 && zonesOf([primary, ...replicas]) === 1;
   const weakest = Math.min(...cluster.shards.map(({tolerance}) => tolerance ?? 0), cluster.quorumTolerance);
   return html`
     ${cluster.problems.map(problem => html`<${Notice} tone="warning" title=${problem} />`)}
     <div class="stats">
       <${Stat} label="State" value=${cluster.state === 'ok' ? 'Serving' : 'Down'} note="epoch ${cluster.epoch}" />
-      <${Stat} label="Nodes" value=${cluster.members.length} note="${cluster.members.filter(({failed}) => failed).length} failed" />
+      <${Stat} label="Nodes" value=${cluster.members.length} note="${!cluster.leader && 'at least '}${cluster.members.filter(({failed}) => failed).length} failed" />
       <${Stat} label="Shards" value=${cluster.shards.length} note=${counted(cluster.shards.reduce((sum, {slots}) => sum + slots, 0), 'slot')} />
       <${Stat} label="Voters" value=${cluster.voters.length} note=${cluster.leader ? `led by ${address(nodeOf(cluster.leader))}` : 'no leader'} />
       <${Stat} label="Failures it can take" value=${Math.max(0, weakest)} note="of any nodes" />

@@ -1,23 +1,37 @@
 // A prompt for commands, with completion and help from COMMAND DOCS.
 import {call, Failure, pairs, pipeline, toMap} from './api.js';
-import {plainText, preview, unescaped, utf8} from './bytes.js';
+import {plainText, preview, utf8} from './bytes.js';
 import {ask} from './dialog.js';
 import {count} from './format.js';
-import {useEffect, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {go, useEffect, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
 import {Card, Empty, html} from './ui.js';
 
 const HISTORY_MAX = 100;
 const LINES_MAX = 2000;
 const SUGGESTIONS_MAX = 8;
 
+const WORD = /"((?:\\.|[^"\\])*)"(?=[ \t]|$)|'((?:\\'|[^'])*)'(?=[ \t]|$)|[^ \t]+/g;
+const ESCAPES = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'};
+
 /** Splits a line as redis-cli does: escapes hold only between double quotes. */
 function words(line) {
-  return [...line.matchAll(/"((?:\\.|[^"\\])*)"(?=\s|$)|'((?:\\'|[^'])*)'(?=\s|$)|\S+/g)].map(([all, double, single]) => {
+  return [...utf8(line).matchAll(WORD)].map(([all, double, single]) => {
     if (double === undefined && single === undefined && /^["']/.test(all)) {
       throw new Failure('ERR unbalanced quotes');
     }
-    return double !== undefined ? unescaped(double) : utf8(single?.replaceAll("\\'", "'") ?? all);
+    const unescape = (_, code, letter) => (code ? String.fromCharCode(parseInt(code, 16)) : ESCAPES[letter] ?? letter);
+    return double?.replace(/\\(?:x([0-9a-fA-F]{2})|(.))/g, unescape) ?? single?.replaceAll("\\'", "'") ?? all;
   });
+}
+
+const isNamed = (command, names) => names.includes(command?.[0].toUpperCase());
+
+/** A run has a connection of its own, so the next one would not be in a transaction, or of another user. */
+function checkComplete(commands) {
+  const open = commands.findLast(command => isNamed(command, ['MULTI', 'WATCH', 'EXEC', 'DISCARD', 'UNWATCH']));
+  if (isNamed(open, ['MULTI', 'WATCH']) || isNamed(commands.at(-1), ['AUTH', 'HELLO', 'READONLY', 'ASKING'])) {
+    throw new Failure('ERR Nothing was run: this would not hold for the next run. Put all its commands into one, with Shift Enter.');
+  }
 }
 
 function syntax(argument) {
@@ -100,7 +114,13 @@ export function Commands({store}) {
     setBack(0);
     let replies;
     try {
-      replies = await pipeline(input.split('\n').map(words).filter(command => command.length > 0), {store, signal: abort.signal});
+      const commands = input.split('\n').map(words).filter(command => command.length > 0);
+      checkComplete(commands);
+      replies = await pipeline(commands, {store, signal: abort.signal});
+      const selection = commands.findLast((command, at) => isNamed(command, ['SELECT']) && !(replies[at] instanceof Failure));
+      if (selection) {
+        go({store: selection[1]});
+      }
     } catch (error) {
       replies = [abort.signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
     }
@@ -110,7 +130,7 @@ export function Commands({store}) {
   const submit = () => {
     const drastic = /^\s*(FLUSHALL|FLUSHDB|SHUTDOWN|STORE\.DROP)\b/im.exec(input)?.[1].toUpperCase();
     if (drastic) {
-      ask({title: `Run ${drastic}?`, text: 'It cannot be undone.', confirm: 'Run it', isDanger: true, action: () => void run()});
+      ask({title: `Run ${drastic}?`, text: `It cannot be undone. The run begins in the store ${store || 'default'}.`, confirm: 'Run it', isDanger: true, action: () => void run()});
     } else if (input.trim() && !running) {
       run();
     }
@@ -133,7 +153,7 @@ export function Commands({store}) {
     <${Card}>
       <div class="log" ref=${log} role="log" tabindex="0">
         ${history.length === 0 && html`
-          <${Empty} title="Type a command">Each run has a connection of its own. Put MULTI … EXEC, or SELECT and what follows it, on several lines of one run.<//>`}
+          <${Empty} title="Type a command">Each run has a connection of its own. Put MULTI … EXEC on several lines of one run.<//>`}
         ${history.map(({store, input, outputs}) => html`
           <div>
             <pre class="input"><small>${store || 'default'} ›</small> ${input}</pre>

@@ -33,6 +33,7 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
         <h2>${title}</h2>
         ${children}
         ${error && html`<${Problem} error=${error} />`}
+        ${(error?.mayHaveRun || error?.code === 'UNCONFIRMED') && html`<p>The change may have been made all the same. Look before you repeat it.</p>`}
         <div class="tools">
           <button type="button" onClick=${() => dialog.current.close()}>Cancel</button>
           <button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>

@@ -1,9 +1,9 @@
 // What is in it?
-import {call, Failure, pipeline} from './api.js';
-import {escaped, literalPattern, preview, unescaped} from './bytes.js';
+import {call, Failure, pipeline, toMap} from './api.js';
+import {escaped, literalPattern, patternOf, preview, unescaped} from './bytes.js';
 import {Dialog, Form, showDialog} from './dialog.js';
 import {count, counted, duration, percent, size} from './format.js';
-import {go, linkWith, useEffect, useMemo, useState} from './hooks.js';
+import {go, linkWith, useEffect, useMemo, useRef, useState} from './hooks.js';
 import {change, TYPES} from './types.js';
 import {Badge, Card, Empty, html, Icon, IconButton, Loaded, Meter, Page, Problem, Select, StorePicker, useStores} from './ui.js';
 import {Value} from './value.js';
@@ -15,22 +15,31 @@ const LIMIT_MAX = 1000;
 
 /** Deletes what the count has covered: the matching keys that the user may read. */
 async function deleteMatching({store, match, type, signal}, onProgress) {
-  let [cursor, deleted, refusal] = ['0', 0, null];
-  do {
-    let names;
-    [cursor, names] = await call(['SCAN', cursor, 'MATCH', match, 'COUNT', 1000, ...(type ? ['TYPE', type] : [])], {store, signal});
-    if (names.length > 0) {
-      const ttls = await pipeline(names.map(name => ['PTTL', name]), {store, signal});
-      const readable = names.filter((_, at) => ttls[at].code !== 'NOPERM');
-      for (const reply of await pipeline(readable.map(name => ['UNLINK', name]), {store, signal})) {
-        refusal ??= reply instanceof Failure ? reply : null;
-        deleted += reply === 1;
-      }
-      onProgress(deleted);
+  const filter = ['MATCH', match, ...(type ? ['TYPE', type] : [])];
+  let deleted = 0;
+  const unlink = async names => {
+    const replies = names.length ? await pipeline(names.map(name => ['UNLINK', name]), {store, signal}) : [];
+    onProgress((deleted += replies.filter(reply => reply === 1).length));
+    const refusal = replies.find(reply => reply instanceof Failure);
+    return refusal && Promise.reject(refusal);
+  };
+  let [cursor, hasLongNames] = ['0', false];
+  for (let isDone = false; !isDone; ) { // unlike SCAN, this names no forbidden key, each of which would be a denial
+    const page = toMap(await call(['KEYS.TREE', cursor, ...filter, 'DELIMITER', '', 'LIMIT', LIMIT_MAX, 'COUNT', 2 * LIMIT_MAX], {store, signal}));
+    const names = page.leaves.filter(([name, , , , length]) => name.length === length).map(([name]) => name);
+    hasLongNames ||= names.length < page.leaves.length;
+    await unlink(names);
+    if (page.leaf_keys === page.leaves.length || names.length === 0) { // else the page has more
+      cursor = page.cursor;
+      isDone = cursor === '0';
     }
-  } while (cursor !== '0' && !refusal);
-  if (refusal) {
-    throw refusal;
+  }
+  while (hasLongNames) { // which the tree cuts off
+    let names;
+    [cursor, names] = await call(['SCAN', cursor, ...filter, 'COUNT', LIMIT_MAX], {store, signal});
+    const ttls = names.length ? await pipeline(names.map(name => ['PTTL', name]), {store, signal}) : [];
+    await unlink(names.filter((_, at) => ttls[at].code !== 'NOPERM'));
+    hasLongNames = cursor !== '0';
   }
 }
 
@@ -133,13 +142,14 @@ export function Keys({route}) {
   const onChange = () => setVersion(last => last + 1);
   const {filter = '', type = '', order = 'NAME', delimiter = ':'} = route;
   const store = route.store ?? stores.data?.[0]?.[0] ?? '';
-  const match = unescaped(filter && !/[*?[]/.test(filter) ? `*${filter}*` : filter);
+  const match = patternOf(filter);
+  const field = useRef(); // what it holds may not be in the address yet
   const selected = route.key === undefined ? undefined : unescaped(route.key);
   const onDelete = pattern => showDialog(html`<${DeleteDialog} store=${store} match=${pattern} type=${type} onChange=${onChange} />`);
   const tree = {query: {store, match, type, order, delimiter: unescaped(delimiter), version}, selected, onDelete};
   const tools = html`
     <${StorePicker} stores=${stores.data ?? []} store=${store} />
-    <button onClick=${() => onDelete(match || '*')}>Delete matching…</button>
+    <button onClick=${() => onDelete(patternOf(field.current?.value ?? filter) || '*')}>Delete matching…</button>
     <button class="primary" onClick=${() => showDialog(html`<${NewKeyDialog} store=${store} onChange=${onChange} />`)}>New key</button>`;
   return html`
     <${Page} title="Keys" about="What is in it?" tools=${tools}>
@@ -147,7 +157,7 @@ export function Keys({route}) {
         <div class="split">
           <${Card}>
             <div class="toolbar">
-              <input key=${filter} type="search" class="wide" data-main aria-label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
+              <input key=${filter} ref=${field} type="search" class="wide" data-main aria-label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
                 defaultValue=${filter} onChange=${({target}) => go({filter: target.value || null})} />
               <${Select} label="Type" value=${type} onChange=${type => go({type: type || null})}
                 options=${[['', 'All types'], ...Object.keys(TYPES).map(name => [name, name])]} />

@@ -1,5 +1,5 @@
 // Is it the right size?
-import {all, call, onNode, pairs, toMap} from './api.js';
+import {all, call, infoFields, onNode, orElse, pairs, pipeline, toMap} from './api.js';
 import {escaped, preview} from './bytes.js';
 import {Chart} from './chart.js';
 import {ask} from './dialog.js';
@@ -17,11 +17,20 @@ const keyLink = (store, name) => html`<a href=${link({view: 'keys', store, key: 
 const usage = (used, limit) => html`
   <div class="usage">${size(used)} <small>${limit ? `of ${size(limit)}` : 'no limit'}</small>${limit > 0 && html`<${Meter} share=${Number(used) / Number(limit)} />`}</div>`;
 
+/** Database 0 counts nothing of its own until it has options. It gets what the server has counted besides the other stores. */
+function asRest(store, list, info) {
+  const rest = (total, field) => Math.max(0, list.reduce((left, other) => (other === store ? left : left - other[field]), +total));
+  return {
+    ...store, serverLimit: +info.maxmemory || 0,
+    hits: rest(info.keyspace_hits, 'hits'), misses: rest(info.keyspace_misses, 'misses'), evicted_keys: rest(info.evicted_keys, 'evicted_keys'),
+  };
+}
+
 function Curve({store}) {
   const points = Object.entries(store)
     .map(([name, ratio]) => [+/^estimated_hit_ratio_(.*)x$/.exec(name)?.[1], +ratio]).filter(([scale]) => scale);
   if (points.length === 0) {
-    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'Only a store with a memory limit has one.'}<//>`;
+    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'Only a store with a memory limit of its own has one.'}<//>`;
   }
   const ratioAt = scale => percent(points.find(point => point[0] === scale)?.[1]);
   return html`
@@ -80,7 +89,7 @@ function Details({store, onChange}) {
       <${Card} title="Hit rate over memory: ${store.name}"><${Curve} store=${store} /><//>
       <${Card} title="Limits of ${store.name}" tools=${html`<button onClick=${alter}>Change the limit</button>`}>
         <${Facts} facts=${{
-          Memory: store.maxmemory ? size(store.maxmemory) : 'no limit',
+          Memory: store.maxmemory ? size(store.maxmemory) : store.serverLimit ? `the server's ${size(store.serverLimit)}` : 'no limit',
           Disk: store.engine === 'memory' ? 'not used' : store.maxdisk ? size(store.maxdisk) : 'no limit',
           'Default TTL': store.ttl ? duration(1000 * store.ttl) : 'none',
           Policy: store.policy,
@@ -101,7 +110,9 @@ function Details({store, onChange}) {
 export function Stores({route: {store: chosen, node}}) {
   const stores = useLoad(async ({signal}) => {
     const names = pairs(await call(['STORE.LIST'], {signal})).map(([name]) => name);
-    return (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
+    const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
+    const [info] = await pipeline([onNode(node, ['INFO', 'stats', 'memory'])], {signal});
+    return list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, infoFields(orElse(info, ''))) : store));
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
   return html`
@@ -113,7 +124,7 @@ export function Stores({route: {store: chosen, node}}) {
             <${Table} rows=${list} max=${1000} columns=${[
               {title: 'Store', by: ({name}) => name, cell: ({name}) => html`<a href=${linkWith({store: name})} aria-current=${name === shown.name}>${name}</a>`},
               {title: 'Engine', cell: ({engine}) => html`<${Badge}>${engine}<//>`},
-              {title: 'Memory', by: store => store.used_memory, cell: store => usage(store.used_memory, store.maxmemory)},
+              {title: 'Memory', by: store => store.used_memory, cell: store => usage(store.used_memory, store.maxmemory || store.serverLimit)},
               {title: 'Disk', cell: store => (store.engine === 'memory' ? '–' : usage(store.used_disk, store.maxdisk))},
               {title: 'Keys', kind: 'number', by: ({keys}) => keys, cell: ({keys}) => count(keys)},
               {title: 'Hit rate', kind: 'number', by: store => hitRate(store) || 0, cell: store => percent(hitRate(store))},

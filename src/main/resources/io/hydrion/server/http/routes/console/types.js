@@ -8,7 +8,22 @@ import {call, Failure, pairs} from './api.js';
 const VALUE = {label: 'Value', isLong: true};
 
 // Other clients shift the elements of a list, so the check and the change must be one step.
-const IF_AT_INDEX = "if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])";
+const IF_AT_INDEX = "if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end";
+
+// Only an element between equal ones must be marked, which needs memory. The LREM before that fails if the next would.
+const REMOVE_AT_INDEX = `${IF_AT_INDEX}
+for _, side in ipairs({1, -1}) do
+  if redis.call('LPOS', KEYS[1], ARGV[2], 'RANK', side) == tonumber(ARGV[1]) then return redis.call('LREM', KEYS[1], side, ARGV[2]) end
+end
+redis.call('LREM', KEYS[1], 1, ARGV[3])
+redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])
+return redis.call('LREM', KEYS[1], 1, ARGV[3])`;
+
+// Takes an expected reply, the number of words of the command that must give it, that command, and the change.
+const IF_SAME = `local last = ARGV[2] + 2
+local now = redis.call(unpack(ARGV, 3, last))
+if (now and '=' .. now or '') ~= ARGV[1] then return false end
+return {redis.call(unpack(ARGV, last + 1))}`;
 
 // SET would drop the content type of a document.
 const REPLACE_DOCUMENT = `local value, type, ttl = unpack(redis.call('CACHE.GET', KEYS[1]) or {})
@@ -43,9 +58,9 @@ export const TYPES = {
     page: (key, from, count) => ['LRANGE', key, from, from + count],
     rows: ranked((items, from) => items.map((item, at) => [from + at, item])),
     add: (key, value) => ['RPUSH', key, value],
-    edit: (key, [index, old], value) => ['EVAL', `${IF_AT_INDEX} return 1`, 1, key, index, old, value],
+    edit: (key, [index, old], value) => ['EVAL', `${IF_AT_INDEX} redis.call('LSET', KEYS[1], ARGV[1], ARGV[3]) return 1`, 1, key, index, old, value],
     remove: (key, [index, old]) => [
-      'EVAL', `${IF_AT_INDEX} return redis.call('LREM', KEYS[1], 1, ARGV[3])`, 1, key, index, old,
+      'EVAL', REMOVE_AT_INDEX, 1, key, index, old,
       `removed ${crypto.getRandomValues(new Uint32Array(4))}`,
     ],
   },
@@ -62,7 +77,7 @@ export const TYPES = {
     rows: ranked(pairs),
     add: (key, member, score) => ['ZADD', key, 'NX', score, member],
     current: (key, [member]) => ['ZSCORE', key, member],
-    edit: (key, [member], score) => ['ZADD', key, 'XX', 'CH', score, member],
+    edit: (key, [member], score) => ['ZADD', key, 'XX', score, member],
     remove: (key, [member]) => ['ZREM', key, member],
   },
   stream: {
@@ -82,7 +97,7 @@ export const TYPES = {
     add: (key, index, value) => ['ARSET', key, index, value],
     occupant: (key, index) => ['ARGET', key, index],
     current: (key, [index]) => ['ARGET', key, index],
-    edit: (key, [index], value) => ['ARMSET', key, index, value],
+    edit: (key, [index], value) => ['ARSET', key, index, value],
     remove: (key, [index]) => ['ARDEL', key, index],
   },
   table: {
@@ -91,11 +106,25 @@ export const TYPES = {
   },
 };
 
-export const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
+const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
 
 /** Runs one of the changes above, and fails if it has done nothing. */
 export async function change(command, store) {
-  if (!(await call(command, {store})) && command[0] !== 'ARMSET') { // that counts only new elements
+  if (!(await call(command, {store}))) {
+    throw conflict();
+  }
+}
+
+/** Runs a change if a check has the expected reply: in one step, unless the user may not run scripts. */
+export async function changeIf(check, expected, command, store) {
+  const script = ['EVAL', IF_SAME, 1, check[1], expected === null ? '' : `=${expected}`, check.length, ...check, ...command];
+  const replies = await call(script, {store}).catch(async error => {
+    if (error.code !== 'NOPERM') {
+      throw error;
+    }
+    return (await call(check, {store})) === expected ? [await call(command, {store})] : null;
+  });
+  if (replies === null || (!replies[0] && check[0] === 'EXISTS')) {
     throw conflict();
   }
 }

@@ -1,7 +1,7 @@
 // The parts that the views share. Preact writes all strings as text, so no name becomes markup.
 import {h} from 'preact';
 import htm from './htm.js';
-import {infoFields, members, orElse, pairs, pipeline} from './api.js';
+import {Failure, infoFields, members, orElse, pairs, pipeline} from './api.js';
 import {count} from './format.js';
 import {go, isTransient, linkWith, useLoad, useState} from './hooks.js';
 
@@ -68,7 +68,7 @@ export function Problem({error, needs, retry}) {
     return html`
       <${Notice} tone="denied" icon="lock" title="Your user is not allowed to do this">
         ${error.message.replace('NOPERM ', '')}.
-        ${needs && html` An administrator can allow it with the ACL rules <code>${needs}</code>.`}
+        ${needs && !error.message.includes('access database') && html` An administrator can allow it with the ACL rules <code>${needs}</code>.`}
       <//>`;
   }
   const again = retry && (isTransient(error) ? ' Trying again…' : html` <button class="link" onClick=${retry}>Try again</button>`);
@@ -115,11 +115,14 @@ export function Table({columns, rows, empty, max = 500}) {
     ${rows.length > max && html`<footer>The first ${count(max)} of ${count(rows.length)} rows.</footer>`}`;
 }
 
+/** Offered to a user who may not ask which have keys. */
+const DATABASES = Array.from({length: 16}, (_, number) => String(number));
+
 /** The stores and databases that the user may know of, as [parameter, label]. Database 0 is ''. */
 export const useStores = () => useLoad(async ({signal}) => {
   const [list, info] = await pipeline([['STORE.LIST'], ['INFO', 'keyspace']], {signal});
   const stores = pairs(orElse(list, ['default', 0]));
-  const plain = Object.keys(infoFields(orElse(info, ''))).map(name => name.slice(2))
+  const plain = (info instanceof Failure ? DATABASES : Object.keys(infoFields(info)).map(name => name.slice(2)))
     .filter(number => !stores.some(store => store[1] === +number));
   return [...stores.map(([name, number]) => [number ? name : '', name]), ...plain.map(number => [number, `database ${number}`])];
 }, []);

@@ -4,7 +4,7 @@ import {escaped, plainText, preview} from './bytes.js';
 import {ask} from './dialog.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
-import {change, conflict, TYPES} from './types.js';
+import {change, changeIf, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
 const PAGE_ROWS = 100;
@@ -42,7 +42,7 @@ function StringValue({store, name, version, onChange}) {
   });
   return html`<${Loaded} from=${page} needs="+strlen +getrange">${({length, bytes}) => html`
     <div class="toolbar">
-      <span class="wide">${plainText(bytes) === null ? 'Binary, shown with escapes' : 'Text'} · ${counted(length, 'byte')}</span>
+      <span class="wide">${plainText(bytes) === null ? (length > bytes.length ? 'Shown with escapes' : 'Binary, shown with escapes') : 'Text'} · ${counted(length, 'byte')}</span>
       ${length === bytes.length && html`<button onClick=${() => edit(bytes)}>Edit</button>`}
     </div>
     <pre class="value" tabindex="0">${plainText(bytes) ?? escaped(bytes)}</pre>
@@ -59,15 +59,13 @@ function Collection({store, name, type, version, onChange}) {
     return {length, ...(await read(PAGE_ROWS).catch(error => (error.code === 'TOOLARGE' ? read(1) : Promise.reject(error))))};
   }, [String(from), version]);
   const run = async (command, check, expected) => {
-    if (check && (await call(check, {store})) !== expected) {
-      throw conflict();
-    }
-    await change(command, store);
+    await (check ? changeIf(check, expected, command, store) : change(command, store));
     onChange();
   };
   const add = () => ask({
     title: `Add to the ${type}`, confirm: 'Add', fields: commands.fields,
-    action: (...values) => run(commands.add(name, ...values), commands.occupant?.(name, ...values), null),
+    action: (...values) => run( // a key that has expired must not come back without its TTL
+      commands.add(name, ...values), ...(commands.occupant ? [commands.occupant(name, ...values), null] : [['EXISTS', name], 1])),
   });
   const edit = row => ask({
     title: `Edit ${preview(row[0], 60)}`, confirm: 'Save', fields: [{...commands.fields.at(-1), value: row.at(-1)}],
@@ -75,7 +73,7 @@ function Collection({store, name, type, version, onChange}) {
   });
   const remove = row => ask({
     title: `Remove this ${commands.noun}?`, text: html`<code>${row.map(cell => preview(cell, 80)).join(' → ')}</code>`,
-    confirm: 'Remove', isDanger: true, action: () => run(commands.remove(name, row)),
+    confirm: 'Remove', isDanger: true, action: () => run(commands.remove(name, row), commands.current?.(name, row), row.at(-1)),
   });
   const buttons = {
     kind: 'actions',
