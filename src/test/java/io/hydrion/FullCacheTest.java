@@ -120,6 +120,7 @@ class FullCacheTest {
         Hydrion.start(
             Config.builder()
                 .port(0)
+                .dir(Files.createTempDirectory(directory, "replica"))
                 .set("enable-debug-command", "yes")
                 .set("replicaof", "127.0.0.1", "" + port)
                 .build());
