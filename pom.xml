@@ -1015,12 +1015,14 @@
                 <!-- The plug-in does not move these; their versions for older Javas do the same. -->
                 <exclude>META-INF/versions/*/com/**</exclude>
                 <exclude>META-INF/versions/*/dev/**</exclude>
+                <exclude>META-INF/versions/*/META-INF/jpms.args</exclude>
                 <exclude>META-INF/versions/*/org/**</exclude>
                 <exclude>META-INF/versions/*/reactor/**</exclude>
                 <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                 <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
                 <exclude>io/vertx/core/logging/Log4j2*</exclude>
                 <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css)]</exclude>
+                <exclude>.dontdelete</exclude>
                 <exclude>android/**</exclude>
                 <exclude>assets/**</exclude>
                 <exclude>codegen/**</exclude>
