@@ -1009,6 +1009,8 @@
                 <exclude>META-INF/io.netty.versions.properties</exclude>
                 <exclude>%regex[META-INF/maven/(?!org.bytedeco/).*]</exclude>
                 <exclude>META-INF/native/*ratis*</exclude>
+                <exclude>META-INF/.more.tgz</exclude>
+                <exclude>META-INF/importmap.json</exclude>
                 <exclude>META-INF/native-image/**</exclude>
                 <exclude>META-INF/proguard/**</exclude>
                 <exclude>META-INF/services/java.sql.Driver</exclude>
