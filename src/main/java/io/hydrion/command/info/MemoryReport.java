@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
@@ -136,14 +137,14 @@ public final class MemoryReport {
                   ? "Defragmentation is under way."
                   : "A snapshot may hold old values, or a script may hold up defragmentation."));
     }
-    if (memory.rss() > 2 * memory.resident() + PROCESS_BYTES) {
+    // In an embedded server, the process is the host's.
+    if (HeapTrimmer.isRunning() && memory.rss() > 2 * memory.resident() + PROCESS_BYTES) {
       findings.add(
           warning(
               "process-large",
               "The process takes %s, far more than the %s in use."
                   .formatted(MemoryStats.human(memory.rss()), MemoryStats.human(memory.used())),
-              "Free memory goes back within seconds, or with MEMORY PURGE; in an embedded server"
-                  + " the host's JVM decides."));
+              "Free memory goes back within seconds, or with MEMORY PURGE."));
     }
     if (memory.clients() > SMALL_BYTES
         && memory.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {

@@ -18,11 +18,7 @@ class WarningsTest extends StoreServers {
   /** Severity and id of each warning. The tests' JVM may be large. */
   private static List<String> warnings(HydrionClient client) {
     return ((List<?>) requireNonNull(run(client, "INFO.WARNINGS")))
-        .stream()
-            .map(each -> (List<?>) each)
-            .map(each -> each.get(3) + " " + each.get(1))
-            .filter(each -> !each.endsWith("process-large"))
-            .toList();
+        .stream().map(each -> (List<?>) each).map(each -> each.get(3) + " " + each.get(1)).toList();
   }
 
   private static void awaitWarnings(HydrionClient client, String... expected) {
