@@ -62,8 +62,8 @@ final class RunningScripts {
       run.caller.worker().effects().abandon(); // never log half a script
     }
     running.remove(run);
-    if (run == slow) {
-      findSlow();
+    if (slow != null || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
+      findSlow(); // before the reply, or the client's next command would be refused
     }
   }
 
@@ -77,8 +77,7 @@ final class RunningScripts {
     isWatched.set(false); // first, so that a script that begins meanwhile is not missed
     findSlow();
     stopIfHeapIsExhausted();
-    // A slow script may have ended before it was marked as slow; the next check detects that.
-    if (!running.isEmpty() || slow != null) {
+    if (!running.isEmpty()) {
       scheduleWatchdog();
     }
   }
@@ -107,6 +106,11 @@ final class RunningScripts {
     if (found == slow) {
       return;
     }
+    slow = found;
+    if (found != null && !running.contains(found)) { // it may have ended without seeing the mark
+      findSlow();
+      return;
+    }
     if (found != null) {
       LOG.warn(
           "Slow script detected: still in execution after {} milliseconds. You can try killing the"
@@ -115,9 +119,7 @@ final class RunningScripts {
           found.isFunction ? "FUNCTION KILL" : "SCRIPT KILL",
           found.name);
     }
-    slow = found;
-    ServerFlags flags = context.flags();
-    flags.setBusy(busyError());
+    context.flags().setBusy(busyError());
   }
 
   /** The error for commands that are refused because of a slow script; null when none is slow. */
