@@ -190,7 +190,7 @@ class StoreTenantsTest extends StoreServers {
     assertThat(run(tenant, "INFO everything"))
         .asString()
         .contains("db16:keys=1", "db16_distrib")
-        .doesNotContain("db0", "db17");
+        .doesNotContain("\ndb0", "\ndb17"); // random IDs have such letters too
     assertThat(run(tenant, "MEMORY STATS")).asString().contains("db.16").doesNotContain("db.17");
     try (WireClient client = connect();
         WireClient neighbour = new WireClient(server.port())) {
