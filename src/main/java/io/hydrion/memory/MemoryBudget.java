@@ -213,7 +213,8 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** The most that the backlog may keep. It also grows by commands that a full server allows. */
   public long backlogMax() {
-    return Math.max(0, capacity - read(Part.KEYS)) + capacity / 16;
+    long besideKeys = Math.min(Heap.capacity() - Heap.unaccountedMax() - capacity, capacity / 16);
+    return Math.max(0, capacity - read(Part.KEYS)) + Math.max(besideKeys, TRANSIENT_MIN);
   }
 
   /** The most that maxmemory can be with this heap. */
