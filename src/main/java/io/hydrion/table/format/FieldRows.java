@@ -27,7 +27,7 @@ public final class FieldRows {
   private static final String ADVICE = "create the table first, with the fields that you want";
 
   /** Encoding makes several copies of a batch that nobody counts, on a server that may be full. */
-  private static final int BATCH_BYTES = 4 << 20;
+  private static final int BATCH_BYTES = 1 << 20;
 
   private static final int SHOWN_MAX = 64;
 

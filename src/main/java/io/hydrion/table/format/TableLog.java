@@ -31,7 +31,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
@@ -189,18 +188,33 @@ public final class TableLog {
   public static final class Insertion {
 
     private final Query query;
-    private final MemoryTracker memory;
     private final List<byte[]> groups = new ArrayList<>();
     private final ByteArrayOutputStream bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
     private long rows;
-    private @Nullable TableException failure;
+    private boolean onlyMeasures;
 
     /** The query limits time and memory. */
     public Insertion(Query query) {
       this.query = query;
-      memory = MemoryTracker.of(query.memory());
+    }
+
+    /**
+     * The rows that a source adds. A query that has lacked memory reads them twice, first for their
+     * size, so that no keys are evicted for rows that can't fit.
+     */
+    public static Insertion of(Query query, Consumer<Insertion> source) {
+      if (query.hasLackedMemory()) {
+        Insertion measured = new Insertion(query);
+        measured.onlyMeasures = true;
+        source.accept(measured);
+        query.memory().take(2L * measured.length);
+        query.memory().free(2L * measured.length);
+      }
+      Insertion insertion = new Insertion(query);
+      source.accept(insertion);
+      return insertion;
     }
 
     /**
@@ -220,20 +234,9 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      if (failure == null) {
-        keep();
-      }
-    }
-
-    /** Without room, it goes on measuring, so that no keys are evicted for rows that can't fit. */
-    private void keep() {
-      try {
-        memory.take(2L * bytes.size()); // finish() copies them
+      if (!onlyMeasures) {
+        query.memory().take(2L * bytes.size()); // finish() copies them
         groups.add(bytes.toByteArray());
-      } catch (TableException e) {
-        failure = e;
-        groups.clear();
-        memory.releaseAll();
       }
     }
 
@@ -241,16 +244,8 @@ public final class TableLog {
       return rows;
     }
 
-    /**
-     * The part.
-     *
-     * @throws TableException if the rows have not fitted into the query's memory
-     */
+    /** The part. */
     public byte[] finish() {
-      if (failure != null) {
-        query.memory().take(2L * length);
-        throw failure;
-      }
       byte[] part = MemoryTracker.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;

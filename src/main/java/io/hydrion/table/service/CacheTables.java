@@ -173,11 +173,15 @@ final class CacheTables {
     }
 
     private TableLog.Insertion insertion(Schema schema, Consumer<List<byte[]>> observer) {
-      TableLog.Insertion insertion = new TableLog.Insertion(query);
-      FieldRows rows = new FieldRows(schema, source.keyColumn, query.memory(), insertion::add);
-      forEachRow(observer.andThen(rows::add));
-      rows.flush();
-      return insertion;
+      return TableLog.Insertion.of(
+          query,
+          insertion -> {
+            MemoryTracker batch = MemoryTracker.of(query.memory());
+            FieldRows rows = new FieldRows(schema, source.keyColumn, batch, insertion::add);
+            forEachRow(observer.andThen(rows::add));
+            rows.flush();
+            batch.releaseAll();
+          });
     }
 
     /** Goes through the slots in order, wherever they are, so that it reads each once. */

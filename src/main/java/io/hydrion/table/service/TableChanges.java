@@ -266,8 +266,8 @@ final class TableChanges {
     Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
     Schema columns = definition.schema();
     options.checkTypes(columns);
-    TableLog.Insertion insertion = new TableLog.Insertion(query);
-    file.read(columns, insertion::add);
+    TableLog.Insertion insertion =
+        TableLog.Insertion.of(query, rows -> file.read(columns, rows::add));
     return Loaded.of(definition, insertion, old == null || arguments.replaces(), query);
   }
 

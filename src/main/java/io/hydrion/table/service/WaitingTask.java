@@ -102,6 +102,7 @@ final class WaitingTask<T> {
     }
     long wanted = Math.max(2 * Math.max(room, usedBytes), usedBytes + lackingBytes);
     room = Math.min(Math.max(wanted, ROOM_MIN), most);
+    query.setLackedMemory();
     long waitingBytes = 2L * request.byteCount();
     long httpBytes = request.session().isHttp ? 2 * waitingBytes : 0;
     request.await(
