@@ -54,7 +54,7 @@ class ArchitectureTest {
           store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
-          session metrics
+          session tracking metrics
           execution execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script persistence.lifecycle replication
           cluster.topology cluster cluster.controller cluster.migration

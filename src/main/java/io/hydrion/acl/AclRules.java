@@ -233,6 +233,12 @@ public final class AclRules {
         .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments, database) == null);
   }
 
+  /** Whether one selector allows both a database and some access to a key. */
+  public boolean allowKey(int database, byte[] key) {
+    return root.allowsKey(database, key)
+        || selectors.stream().anyMatch(selector -> selector.allowsKey(database, key));
+  }
+
   /** Whether the databases of any selector pass a test. */
   boolean anyDatabases(Predicate<AllowedDatabases> test) {
     return test.test(root.databases())

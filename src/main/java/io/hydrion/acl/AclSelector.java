@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class AclSelector {
   /** Commands of Redis that do not exist here; rules may name them. */
   private static final Set<String> MISSING =
-      Set.of("client|caching", "client|tracking", "module|load", "module|loadex", "module|unload");
+      Set.of("module|load", "module|loadex", "module|unload");
 
   private final CommandTable table;
 
@@ -294,6 +294,11 @@ final class AclSelector {
             && first.contains(
                 Bytes.string(arguments.bytes(), arguments.offset(1), arguments.length(1))
                     .toLowerCase(Locale.ROOT)));
+  }
+
+  boolean allowsKey(int database, byte[] key) {
+    return databases().has(database)
+        && (hasAllKeys || keys.stream().anyMatch(pattern -> Glob.matches(pattern.bytes(), key)));
   }
 
   private boolean allowsKey(Arguments arguments, int i, int access) {

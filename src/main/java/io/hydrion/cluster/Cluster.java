@@ -38,6 +38,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
+import io.hydrion.tracking.Origin;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
@@ -74,6 +75,7 @@ public final class Cluster implements AutoCloseable {
 
   private static final long ANNOUNCE_SECONDS_MAX = 2;
 
+  private static final long LEASE_CHECK_MILLIS = 250;
   private static final int FORGOTTEN_MAX = 1000;
 
   private static final long RETRY_NANOS = 20_000_000;
@@ -112,6 +114,9 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether the view follows the topology; until then, a lease may be for a newer one. */
   private volatile boolean hasJoined;
+
+  /** Belongs to the timers' thread. */
+  private boolean hadMajority;
 
   /**
    * Joins a cluster.
@@ -176,6 +181,7 @@ public final class Cluster implements AutoCloseable {
     adopt(quorum.topology());
     hasJoined = true;
     timers.every(ClusterStores.CHECK_MILLIS, stores::check);
+    timers.every(LEASE_CHECK_MILLIS, this::invalidateIfCutOff);
     stores.check();
   }
 
@@ -588,6 +594,7 @@ public final class Cluster implements AutoCloseable {
       awaitRunning();
     }
     Topology old = before.topology();
+    invalidateMoved(before, next);
     TopologyAudit.record(context.audit(), old, next);
     synchronized (forgotten) {
       for (Node node : old.nodes()) {
@@ -609,6 +616,31 @@ public final class Cluster implements AutoCloseable {
     followLastSlot(old, next);
     redirectWaiting();
     endSubscriptions();
+  }
+
+  /** Keys that clients have cached may change elsewhere now, or have lost their latest writes. */
+  private void invalidateMoved(TopologyView before, Topology next) {
+    if (context.tracking().isActive()) {
+      BitSet moved = next.slotsMovedSince(before.topology());
+      if (before.self() instanceof Node old
+          && old.primary() instanceof String primary
+          && !(next.node(id) instanceof Node self && primary.equals(self.primary()))) {
+        moved.or(before.topology().slots(primary));
+      }
+      if (!moved.isEmpty()) {
+        awaitRunning();
+        context.tracking().invalidateSlots(moved, Origin.Kind.TOPOLOGY);
+      }
+    }
+  }
+
+  /** Without a majority, this node would not learn that others have taken over. */
+  private void invalidateIfCutOff() {
+    boolean hasMajority = hasMajority();
+    if (!hasMajority && (hadMajority || context.tracking().keys() > 0)) {
+      context.tracking().invalidateAll(Origin.of(Origin.Kind.TOPOLOGY));
+    }
+    hadMajority = hasMajority;
   }
 
   /** Waits for commands admitted before the slots moved away. */

@@ -5,6 +5,7 @@ import io.hydrion.acl.User;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
+import io.hydrion.tracking.Tracker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param rules null: it may do everything
  * @param selects whether its commands may select another database
+ * @param writer see {@link Tracker#writerId}
  */
 public record ForwardedClient(
     ClientOutput output,
@@ -20,10 +22,11 @@ public record ForwardedClient(
     @Nullable AclRules rules,
     ClusterState.Acks acks,
     int database,
-    boolean selects) {
+    boolean selects,
+    long writer) {
   /** The caller for commands that must run whatever a client's permissions are. */
   static ForwardedClient node(ClientOutput output, boolean isResp3) {
-    return new ForwardedClient(output, isResp3, "", null, ClusterState.Acks.DEFAULT, 0, false);
+    return new ForwardedClient(output, isResp3, "", null, ClusterState.Acks.DEFAULT, 0, false, 0);
   }
 
   static ForwardedClient of(Session session) {
@@ -39,6 +42,7 @@ public record ForwardedClient(
         user != null && session.isLimited() ? user.rules() : null,
         session.cluster().acks(),
         session.database(),
-        selects);
+        selects,
+        Tracker.writerId(session));
   }
 }

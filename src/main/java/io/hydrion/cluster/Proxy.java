@@ -17,6 +17,8 @@ import io.hydrion.session.ClientOutput;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
+import io.hydrion.time.Clock;
+import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.BitSet;
@@ -70,7 +72,9 @@ final class Proxy {
   private volatile boolean maySplit;
 
   private final @Nullable ForwardingTransport transport;
-  private final @Nullable NotificationRelay notifications;
+  private final Tracking tracking;
+  private final @Nullable Feeds notifications;
+  private final @Nullable Feeds invalidations;
 
   Proxy(
       Cluster cluster,
@@ -81,8 +85,13 @@ final class Proxy {
     this.cluster = cluster;
     this.timers = timers;
     memory = context.clientMemory();
-    notifications =
-        transport == null ? null : new NotificationRelay(context, transport, cluster::view, timers);
+    tracking = context.tracking();
+    notifications = feeds(new NotificationRelay(context), context.clock());
+    invalidations = feeds(new InvalidationRelay(tracking, cluster::view), context.clock());
+  }
+
+  private @Nullable Feeds feeds(Feeds.Relay relay, Clock clock) {
+    return transport == null ? null : new Feeds(relay, clock, transport, cluster::view, timers);
   }
 
   void setMaySplit(boolean value) {
@@ -136,13 +145,19 @@ final class Proxy {
     };
   }
 
-  /** Whether a command of pub/sub has to wait until other nodes send their notifications. */
-  boolean awaitsNotifications(Request request) {
-    return notifications != null
-        && serves(request.session())
-        && !notifications.prepare(request)
-        && request.mayOffload()
-        && !request.session().isInTransaction();
+  /** Whether a command has to wait until other nodes send their notifications or invalidations. */
+  boolean awaitsFeeds(Request request) {
+    Session session = request.session();
+    Feeds needed = null;
+    if (!serves(session)) {
+      return false;
+    } else if (NotificationRelay.isNeededBy(request)) {
+      session.cluster().setHearsAllNodes();
+      needed = notifications;
+    } else if (InvalidationRelay.isNeededBy(request)) {
+      needed = invalidations;
+    }
+    return needed != null && !needed.start() && request.mayOffload() && !session.isInTransaction();
   }
 
   /** Runs a client's current command again in a moment. */
@@ -181,6 +196,7 @@ final class Proxy {
         && (isCutOff() || ScatterGather.needsFailedNode(cluster.view().topology(), request))) {
       delivery(request, true).accept(DOWN); // or it would be done in part
     } else {
+      track(request);
       ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
     }
     return true;
@@ -261,6 +277,7 @@ final class Proxy {
     RespWriter commands = new RespWriter();
     int count = write(request, commands);
     byte[] bytes = commands.toBytes();
+    track(request);
     int selected = selectedAfter(request);
     if (selected == StoreCheck.UNKNOWN) {
       return new Call(
@@ -275,6 +292,18 @@ final class Proxy {
           delivery.accept(reply);
         };
     return new Call(ForwardedClient.of(session, true), kind, slot, bytes, count, then);
+  }
+
+  /** Records a command for client-side caching, before another node can run it. */
+  private void track(Request request) {
+    Session session = request.session();
+    if (!tracking.isActive()) {
+      return;
+    } else if (request.command().has(CommandFlags.BLOCKING)) {
+      tracking.blocks(session, request.command(), request);
+    } else {
+      request.forEachCommand(each -> tracking.forwards(session, each.command(), each));
+    }
   }
 
   /** The database of the client after a transaction with SELECT; otherwise unknown. */
@@ -313,8 +342,9 @@ final class Proxy {
   /** Follows a change of the topology. */
   void adopt(Topology before, Topology next) {
     disconnectFailed(before, next);
-    if (notifications != null) {
+    if (notifications != null && invalidations != null) {
       notifications.refresh();
+      invalidations.refresh();
     }
   }
 

@@ -84,16 +84,11 @@ final class SlotInterceptor implements CommandInterceptor {
     if (out.length() > from
         && out.bytes()[from] == '-'
         && !request.isNested()
-        && runsScript(request)) {
+        && request.command().runsScript()) {
       byte[] error = Arrays.copyOfRange(out.bytes(), from, out.length());
       out.truncate(from + 1);
       out.raw(error); // see Forwarder.unescape
     }
-  }
-
-  private static boolean runsScript(Request request) {
-    return request.command().has(CommandFlags.UNDECLARED_KEYS)
-        && request.command().has(CommandFlags.NO_MANDATORY_KEYS);
   }
 
   @Override
@@ -139,7 +134,7 @@ final class SlotInterceptor implements CommandInterceptor {
     if (request.isRetry() && request.command().fullName().startsWith("event.")) {
       return null; // the event store has done it; after MOVED, the client would do it again
     }
-    if (request.command().has(CommandFlags.PUBSUB) && proxy.awaitsNotifications(request)) {
+    if (request.command().keySpecs().isEmpty() && proxy.awaitsFeeds(request)) {
       return NOT_LISTENING;
     }
     boolean isCalledByScript = request.isCalledByScript();
@@ -179,7 +174,7 @@ final class SlotInterceptor implements CommandInterceptor {
     if (verdict.isDown() && redirectsWithoutLease(view, routing.slot())) {
       verdict = Routing.Verdict.MOVED;
     }
-    if (runsScript(request) || request.command().has(CommandFlags.LOCKS_QUEUED)) {
+    if (request.command().runsScript() || request.command().has(CommandFlags.LOCKS_QUEUED)) {
       request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
     }
     if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {

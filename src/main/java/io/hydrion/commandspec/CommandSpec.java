@@ -323,6 +323,11 @@ public final class CommandSpec {
     return keyStep;
   }
 
+  /** Whether it is EVAL, FCALL or one of their variants. */
+  public boolean runsScript() {
+    return has(CommandFlags.UNDECLARED_KEYS) && has(CommandFlags.NO_MANDATORY_KEYS);
+  }
+
   /** Whether the first argument is the only key that the command can touch. */
   public boolean hasOneKey() {
     return oneKey;

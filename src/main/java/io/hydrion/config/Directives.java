@@ -302,7 +302,7 @@ public final class Directives {
   public static final Directive<Long> PROTO_MAX_BULK_LEN =
       bytes("proto-max-bulk-len", MIB, LONG_MAX, 512 * MIB);
   public static final Directive<Long> TRACKING_TABLE_MAX_KEYS =
-      unsigned("tracking-table-max-keys", 0, LONG_MAX, 1000000).stored();
+      unsigned("tracking-table-max-keys", 0, LONG_MAX, 1000000);
   public static final Directive<Long> BUSY_REPLY_THRESHOLD =
       number("busy-reply-threshold", 0, LONG_MAX, 5000).alias("lua-time-limit");
   public static final Directive<Boolean> LUA_ENABLE_DEPRECATED_API =

@@ -86,6 +86,7 @@ import io.hydrion.store.policy.RedisPolicy;
 import io.hydrion.table.service.TableService;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
+import io.hydrion.tracking.Tracking;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
 import io.hydrion.util.io.Addresses;
@@ -156,7 +157,7 @@ public final class Engine implements AutoCloseable {
       RandomGenerator random,
       Disk disk) {
     tls = new Tls(settings, clock);
-    context = context(settings, clock, random, disk);
+    context = context(settings, clock, random, disk, cron);
     AuditLog audit = context.audit();
     tls.onRefusal(
         (address, reason) ->
@@ -303,7 +304,7 @@ public final class Engine implements AutoCloseable {
   }
 
   private static ServerContext context(
-      Settings settings, Clock clock, RandomGenerator random, Disk disk) {
+      Settings settings, Clock clock, RandomGenerator random, Disk disk, Cron cron) {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed =
         TierDirectory.savedSeed(settings, disk)
@@ -333,6 +334,7 @@ public final class Engine implements AutoCloseable {
         sessions,
         keyListeners,
         new Watches(keyspace, keyListeners),
+        new Tracking(settings, budget, cron),
         new BlockedClients(keyspace),
         new PubSub(),
         new ClientMemory(settings, sessions, budget, clock),

@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
+import io.hydrion.tracking.Tracker;
 import io.hydrion.util.text.Printable;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +70,7 @@ public final class ClientInfo {
     to.append(" events=").append(pending > 0 ? "rw" : "r");
     to.append(" cmd=").append(name(self ? request.worker().running() : session.lastCommand()));
     to.append(" user=").append(session.user());
-    to.append(" redir=-1");
+    to.append(" redir=").append(Tracker.redirectOf(session));
     to.append(" resp=").append(session.isResp3() ? 3 : 2);
     to.append(" lib-name=").append(Printable.upToZero(session.labels().libraryName()));
     to.append(" lib-ver=").append(Printable.upToZero(session.labels().libraryVersion()));
@@ -117,6 +118,16 @@ public final class ClientInfo {
     switch (session.halt()) {
       case BLOCKED, POSTPONED -> flags.append('b');
       case NONE, CLOSING -> {}
+    }
+    Tracker.Mode tracking = Tracker.optionsOf(session).mode();
+    if (tracking != Tracker.Mode.OFF) {
+      flags.append('t');
+    }
+    if (Tracker.of(session) instanceof Tracker tracker && tracker.isRedirectBroken()) {
+      flags.append('R');
+    }
+    if (tracking == Tracker.Mode.BCAST) {
+      flags.append('B');
     }
     if (session.watched().isDirty()) {
       flags.append('d');

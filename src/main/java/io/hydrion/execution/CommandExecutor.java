@@ -20,6 +20,7 @@ import io.hydrion.session.Transaction;
 import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.tier.TierException;
+import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.io.IOException;
@@ -38,7 +39,7 @@ public final class CommandExecutor {
    *
    *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided).
    *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
-   *   3. Run the handler; time and count it.
+   *   3. Run the handler; time and count it. Record its keys for client-side caching.
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
    *   5. Unlock.
    *   6. Publish events, and serve clients blocked on keys that have become ready.
@@ -98,6 +99,7 @@ public final class CommandExecutor {
   private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
   private final Stores stores;
+  private final Tracking tracking;
   private final CommandHandler[] handlers;
   private final BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator;
   private final Blocking blocking;
@@ -124,6 +126,7 @@ public final class CommandExecutor {
     localExpiries = new LocalExpiries(context.keyspace());
     this.context = context;
     serverFlags = context.flags();
+    tracking = context.tracking();
     telemetry = context.telemetry();
     notifications = new KeyspaceNotifier(serverFlags, context.pubSub());
     handlers = new CommandHandler[CommandTable.CAPACITY];
@@ -582,6 +585,9 @@ public final class CommandExecutor {
       }
       return Outcome.NO_MEMORY;
     }
+    if (tracking.isActive() && handling == Handling.RAN) {
+      track(request);
+    }
     if (effects.hasSource() && !worker.isNested()) {
       effects.passSource();
     }
@@ -624,6 +630,15 @@ public final class CommandExecutor {
       observe(worker, request, elapsed, replied);
     }
     return Outcome.DONE;
+  }
+
+  /** Records the keys that the client may cache from the reply. */
+  private void track(Request request) {
+    if (!request.waits() || request.work() != null) {
+      tracking.ran(request.client(), request.command(), request);
+    } else if (!request.isRetry()) {
+      tracking.blocks(request.client(), request.command(), request);
+    }
   }
 
   /** Makes the reply to a command wait for replicas, if it has to. */

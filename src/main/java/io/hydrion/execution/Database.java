@@ -37,11 +37,15 @@ import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Tracker;
+import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.NameBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +68,8 @@ public final class Database implements AggregateValue.Owner {
   private final ServerFlags flags;
   private final Stores stores;
   private final KeyListeners listeners;
+  private final Tracking tracking;
+  private final Executor afterCommand;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
   private final List<ValueDraft> drafts = new ArrayList<>();
@@ -94,6 +100,8 @@ public final class Database implements AggregateValue.Owner {
     flags = context.flags();
     stores = context.keyspace().stores();
     listeners = context.keyListeners();
+    tracking = context.tracking();
+    afterCommand = request::afterReply;
     waiters = context.waiters();
     keyspace = context.keyspace();
   }
@@ -324,6 +332,7 @@ public final class Database implements AggregateValue.Owner {
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_SERVER_DEL);
     listeners.keyChanged(index, entry, Change.SLOT_MOVE);
+    invalidate(entry, Change.SLOT_MOVE);
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
@@ -708,10 +717,12 @@ public final class Database implements AggregateValue.Owner {
     int expired = fields.expired();
     if (expired > 0) {
       worker.stats().expiredFields += expired;
+      invalidate(entry, Change.EXPIRY);
       signalChange(entry, "hexpired", expiredNames);
     }
     if (changes > 0) {
       worker.stats().dirty += changes;
+      invalidate(entry, Change.WRITE);
       signalChange(entry, event, changedNames);
       if (also != null) {
         signalChange(entry, also, changedNames);
@@ -854,10 +865,26 @@ public final class Database implements AggregateValue.Owner {
     if (change == Change.DELETE || change == Change.EXPIRY) {
       sample(entry, false, false);
     }
+    invalidate(entry, change);
     if (flags.isObserved()) {
       listeners.keyChanged(index, entry, change);
       notifyEvent(entry, eventClass, event);
     }
+  }
+
+  /** Tells the clients that may have cached a key. */
+  private void invalidate(Entry entry, Change change) {
+    if (tracking.isActive()) {
+      boolean isAskedFor = change == Change.WRITE || change == Change.DELETE;
+      Origin origin =
+          origin(change == Change.SLOT_MOVE, isAskedFor ? Tracker.writerId(request.client()) : 0);
+      tracking.invalidate(index, entry.keyBytes(), entry.keyOffset(), entry.keyLength(), origin);
+    }
+  }
+
+  private Origin origin(boolean isOnlyHere, long writer) {
+    boolean isCopy = isOnlyHere || request.isReplaying();
+    return new Origin(isCopy ? Origin.Kind.COPY : Origin.Kind.LOCAL, writer, afterCommand);
   }
 
   /**
@@ -866,6 +893,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void changedGroups(Entry entry, String event) {
     worker.stats().dirty++;
+    invalidate(entry, Change.WRITE);
     if (!event.isEmpty()) {
       notifyEvent(entry, KeyspaceEvents.STREAM, event);
     }
@@ -911,6 +939,7 @@ public final class Database implements AggregateValue.Owner {
     if (curve != null) {
       curve.flushed();
     }
+    tracking.invalidateAll(origin(false, 0));
     keyspace.markIncomplete();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(index);
@@ -959,6 +988,7 @@ public final class Database implements AggregateValue.Owner {
     keyspace.markIncomplete();
     boolean isFullSync = Math.max(one, other) >= stores.capacity();
     Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
+    tracking.invalidateAll(origin(isFullSync, 0));
     for (int i = 0; i < keyspace.shardCount() && one != other; i++) {
       Shard shard = keyspace.shard(i);
       Partition first = shard.partition(one);

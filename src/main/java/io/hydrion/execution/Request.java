@@ -258,6 +258,11 @@ public final class Request implements Arguments {
     return session;
   }
 
+  /** The client for which the command runs. A script's commands have a session of their own. */
+  Session client() {
+    return worker.isNested() ? worker.request().session : session;
+  }
+
   public CommandSpec command() {
     return command;
   }
@@ -267,12 +272,12 @@ public final class Request implements Arguments {
     return worker.nowMillis();
   }
 
-  /** Whether an expiry time has been reached; always false when {@link #ignoresExpiry}. */
+  /** Whether an expiry time has been reached; always false in a replay and in import-mode. */
   public boolean isPast(long millis) {
-    return millis <= now() && !ignoresExpiry();
+    return millis <= now() && !isReplaying() && !worker.context().flags().isImporting();
   }
 
-  /** As {@link #isPast}, for a time that must still be ahead. */
+  /** Whether a time is still ahead; always false when {@link #ignoresExpiry}. */
   public boolean isFuture(long millis) {
     return millis > now() && !ignoresExpiry();
   }

@@ -17,6 +17,7 @@ import io.hydrion.session.Watches;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.time.Clock;
+import io.hydrion.tracking.Tracking;
 import java.util.random.RandomGenerator;
 
 /** What all threads that run commands share. Everything in it is thread-safe. */
@@ -32,6 +33,7 @@ public record ServerContext(
     Sessions sessions,
     KeyListeners keyListeners,
     Watches watches,
+    Tracking tracking,
     BlockedClients waiters,
     PubSub pubSub,
     ClientMemory clientMemory,

@@ -39,6 +39,8 @@ public final class MemoryBudget implements AutoCloseable {
     DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
     CLIENTS(Charge.TRANSIENT),
+    /** The keys that clients have cached, and invalidations that wait to be sent. */
+    TRACKING(Charge.TRANSIENT),
     /** HTTP and gRPC connections, with their requests and responses. */
     HTTP(Charge.TRANSIENT),
     /** Connections that have not logged in. They have a fixed share, and displace nothing. */
@@ -302,6 +304,10 @@ public final class MemoryBudget implements AutoCloseable {
   private long heldOnHeap() {
     long besides =
         bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS) + bytes(Part.APPENDS);
-    return slabs.reservedBytes() + sampledResident + besides + bytes(Part.DATABASES);
+    return slabs.reservedBytes()
+        + sampledResident
+        + besides
+        + bytes(Part.DATABASES)
+        + bytes(Part.TRACKING);
   }
 }

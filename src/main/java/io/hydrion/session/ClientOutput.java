@@ -30,6 +30,16 @@ public interface ClientOutput {
   /** Sends bytes after all that were sent before. */
   void send(byte[] bytes);
 
+  /** Whether the client reads one stream of RESP, in which pushes may stand between replies. */
+  default boolean takesPushes() {
+    return false;
+  }
+
+  /** Sends bytes without waiting for other tasks. For the client's thread, between its commands. */
+  default void sendNow(byte[] bytes) {
+    send(bytes);
+  }
+
   /** Sends the first bytes of an array that the caller will reuse. */
   default void sendFullSync(byte[] bytes, int length) {
     send(Arrays.copyOf(bytes, length));

@@ -62,6 +62,7 @@ public final class ClusterState {
   private volatile @Nullable Forwarding forwarding;
 
   private @Nullable Epoch peerEpoch;
+  private long forwardedWriter;
   private @Nullable NodeLogin login;
 
   /** Whether the client has said that it follows redirections (CLIENT CAPA). */
@@ -141,6 +142,15 @@ public final class ClusterState {
 
   public void setPeerEpoch(Epoch value) {
     peerEpoch = value;
+  }
+
+  /** What marks the changes of the client with NOLOOP for which another node asks; else 0. */
+  public long forwardedWriter() {
+    return forwardedWriter;
+  }
+
+  public void setForwardedWriter(long value) {
+    forwardedWriter = value;
   }
 
   /** Remembers a login of another node until its proof comes. */

@@ -34,6 +34,9 @@ public final class Session implements LogTags.Source {
   /** The client receives this server's changes, and has to leave its keys alone. */
   public static final int REPLICATING = 1 << 6;
 
+  /** The client may get invalidations of keys, which go between its replies. */
+  public static final int TRACKING = 1 << 7;
+
   /**
    * The overhead of a watched key or a subscription besides its name: lists, maps and their
    * entries.
@@ -127,6 +130,7 @@ public final class Session implements LogTags.Source {
 
   private volatile @Nullable Transaction transaction;
   private volatile @Nullable BlockedClient waiter;
+  private volatile @Nullable TrackingState tracking;
 
   /**
    * Does background work that the client waits for, such as MIGRATE's exchange with another server.
@@ -173,6 +177,16 @@ public final class Session implements LogTags.Source {
 
   public WatchState watched() {
     return watched;
+  }
+
+  /** Null until the client tracks keys, or gets the invalidations of one that does. */
+  public @Nullable TrackingState tracking() {
+    return tracking;
+  }
+
+  public void setTracking(TrackingState value) {
+    tracking = value;
+    restrict(TRACKING, true);
   }
 
   public ClientLabels labels() {
@@ -356,6 +370,9 @@ public final class Session implements LogTags.Source {
     }
     halt = Halt.NONE;
     replies.resume();
+    if (tracking instanceof TrackingState state) {
+      state.resume();
+    }
     return true;
   }
 
@@ -492,12 +509,13 @@ public final class Session implements LogTags.Source {
   }
 
   /**
-   * The memory of the client's own names, watched and awaited keys, and subscriptions, in bytes.
+   * The memory of the client's own names, watched and awaited keys, subscriptions and prefixes, in
+   * bytes.
    */
   public long namesBytes() {
     BlockedClient blocked = waiter;
-
-    return namesBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
+    long prefixBytes = tracking instanceof TrackingState state ? state.prefixBytes() : 0;
+    return namesBytes + prefixBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
   }
 
   /** Whether the server has waited for long for more of a request that holds memory. */

@@ -151,6 +151,11 @@ public final class OverflowBlocks {
     }
   }
 
+  /** Records that the value is a stream with consumers. */
+  public void markConsumers() {
+    partition.markConsumers();
+  }
+
   /** A field of the root, by its offset. */
   public int getInt(int field) {
     return hasRecord

@@ -76,6 +76,7 @@ public final class Partition {
 
   private final SizeHistogram sizes = new SizeHistogram();
   private int newer;
+  private boolean mayHaveConsumers;
   private boolean isDropped;
 
   /** The slots that have had a linked value since they were last empty. */
@@ -167,6 +168,15 @@ public final class Partition {
   /** How many values only Redis 8.8 and later can read. */
   public int newer() {
     return newer + (cold instanceof ColdKeys disk ? disk.absentNewer() : 0);
+  }
+
+  /** False if none of its streams has ever had a consumer. */
+  public boolean mayHaveConsumers() {
+    return mayHaveConsumers;
+  }
+
+  void markConsumers() {
+    mayHaveConsumers = true;
   }
 
   /** Records whether only Redis 8.8 and later can read an entry's value. */
@@ -1081,6 +1091,7 @@ public final class Partition {
    * bits. The record may be in another partition, whose lock is then held too.
    */
   public void storeCopy(Entry to, Partition fromPartition, Entry from, int access) {
+    mayHaveConsumers |= fromPartition.mayHaveConsumers && from.type() == ValueType.STREAM;
     if (from.isObject()) {
       storeObject(to, fromPartition.object(from).copy(), from.expireAt(), access);
       to.setAccess(access);
@@ -1136,6 +1147,7 @@ public final class Partition {
    * of copied.
    */
   public void storeMoved(Entry to, Partition fromPartition, Entry from) {
+    mayHaveConsumers |= fromPartition.mayHaveConsumers && from.type() == ValueType.STREAM;
     fromPartition.beforeChange(from);
     if (from.isObject()) {
       storeObject(to, fromPartition.object(from), from.expireAt(), from.access());

@@ -446,6 +446,9 @@ public final class Stores {
         for (int i = 0; i < keyspace.shardCount(); i++) {
           keyspace.shard(i).swap(database, capacity + database);
           keyspace.shard(i).drop(capacity + database);
+          if (keyspace.shard(i).partition(database) instanceof Partition partition) {
+            partition.markConsumers(); // its values have not been read
+          }
         }
       } finally {
         keyspace.locks().unlock(keyspace.allShards());

@@ -1,8 +1,8 @@
 package io.hydrion.testing;
 
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.util.Bytes;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A client that talks RESP2 over a real socket, for tests in which threads meet. */
+/** A client that talks RESP over a real socket, for tests in which threads meet. */
 public final class TestSocket implements Closeable {
   private static final int TIMEOUT_MS = 20_000;
 
@@ -47,7 +47,7 @@ public final class TestSocket implements Closeable {
   /** The next reply or message; strings as texts. */
   public @Nullable Object read() throws IOException {
     while (true) {
-      int end = end(0);
+      int end = length == 0 ? 0 : Replies.end(buffer, 0, length);
       if (end > 0) {
         Object reply = CommandTest.plain(new RespReader(buffer, end).next());
         System.arraycopy(buffer, end, buffer, 0, length - end);
@@ -72,31 +72,6 @@ public final class TestSocket implements Closeable {
       replies.add(read());
     }
     return replies;
-  }
-
-  /** Where the reply ends that begins at an offset; -1 when its end has not come. */
-  private int end(int at) {
-    int line = at;
-    while (line < length && buffer[line] != '\n') {
-      line++;
-    }
-    if (line >= length) {
-      return -1;
-    }
-    int next = line + 1;
-    char type = (char) buffer[at];
-    if (type != '$' && type != '*') {
-      return next;
-    }
-    int count = Integer.parseInt(Bytes.string(buffer, at + 1, line - at - 2));
-    if (type == '$') {
-      int end = count < 0 ? next : next + count + 2;
-      return end <= length ? end : -1;
-    }
-    for (int i = 0; i < count && next >= 0; i++) {
-      next = next < length ? end(next) : -1;
-    }
-    return next;
   }
 
   @Override

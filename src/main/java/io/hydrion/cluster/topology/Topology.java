@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The nodes of a cluster, and which of them serves each slot. Immutable. */
@@ -245,6 +246,22 @@ public final class Topology {
   /** The slots of all primaries that have any, by id. */
   public Map<String, BitSet> slots() {
     return copy(slots);
+  }
+
+  /** The slots that have another owner than in an earlier topology, or another target. */
+  public BitSet slotsMovedSince(Topology old) {
+    BitSet moved = new BitSet();
+    Stream.concat(nodes().stream(), old.nodes().stream())
+        .forEach(
+            node -> {
+              BitSet changed = slots(node.id());
+              changed.xor(old.slots(node.id()));
+              moved.or(changed);
+            });
+    Stream.concat(moves().keySet().stream(), old.moves().keySet().stream())
+        .filter(slot -> !Objects.equals(moves().get(slot), old.moves().get(slot)))
+        .forEach(moved::set);
+    return moved;
   }
 
   public BitSet pinned() {

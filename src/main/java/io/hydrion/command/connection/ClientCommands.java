@@ -38,6 +38,8 @@ public final class ClientCommands {
       """
       ACKS (DEFAULT|ASYNC|IN-SYNC)
           Decides whether replies wait for the replicas of a cluster.
+      CACHING (YES|NO)
+          Tracks the keys of the next command in OPTIN mode, or does not in OPTOUT mode.
       CAPA <capability> [<capability> ...]
           Says what this client can do. REDIRECT: it follows redirections.
       GETREDIR
@@ -85,6 +87,8 @@ public final class ClientCommands {
           Names this connection <name>.
       UNBLOCK <clientid> [TIMEOUT|ERROR]
           Unblocks a client that waits in a blocking command.
+      TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]] [OPTIN] [OPTOUT] [NOLOOP]
+          Tells this connection when keys change that it may have cached.
       TRACKINGINFO
           Shows the client-side caching settings of this connection.
       NO-EVICT (ON|OFF)
@@ -123,6 +127,7 @@ public final class ClientCommands {
             .container();
     own(container);
     others(container);
+    new TrackingCommands(context).addTo(container);
     return container;
   }
 
@@ -148,12 +153,6 @@ public final class ClientCommands {
         .complexity("O(1)")
         .summary("Shows the name of this connection.")
         .run(ClientCommands::getName);
-    container
-        .sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary(
-            "Returns the ID of the client that receives this connection's invalidation messages.")
-        .run((request, out) -> out.integer(-1));
     container.help("5.0.0").run(Help.of("CLIENT", HELP));
     container
         .sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
@@ -205,11 +204,6 @@ public final class ClientCommands {
         .complexity("O(1)")
         .summary("Names this connection.")
         .run(ClientCommands::setName);
-    container
-        .sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Shows the client-side caching settings of this connection.")
-        .run(ClientCommands::trackingInfo);
   }
 
   /** Subcommands about all connections. */
@@ -406,17 +400,6 @@ public final class ClientCommands {
     } else {
       out.error(BAD_NAME);
     }
-  }
-
-  private static void trackingInfo(Request request, RespWriter out) {
-    out.map(3);
-    out.bulk("flags");
-    out.set(1);
-    out.bulk("off");
-    out.bulk("redirect");
-    out.integer(-1);
-    out.bulk("prefixes");
-    out.array(0);
   }
 
   private void kill(Request request, RespWriter out) {

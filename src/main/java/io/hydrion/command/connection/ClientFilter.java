@@ -44,6 +44,9 @@ final class ClientFilter {
   /** What clients are tested for, by the name of the filter: a later one replaces an earlier. */
   private final Map<String, Predicate<Session>> tests = new HashMap<>();
 
+  private final Set<Long> wantedIds = new HashSet<>();
+  private final Set<Long> excludedIds = new HashSet<>();
+
   /** The position after the filter that is being parsed. */
   private int next;
 
@@ -99,7 +102,7 @@ final class ClientFilter {
   private @Nullable Predicate<Session> test(String option, int i, boolean isNot) {
     String value = request.text(i);
     return switch (option) {
-      case "id" -> ids(i);
+      case "id" -> ids(i, isNot ? excludedIds : wantedIds);
       case "type" -> {
         Kind kind = kind(request, i);
         yield kind == null ? wrong(unknownKind(request, i)) : session -> Kind.of(session) == kind;
@@ -138,9 +141,8 @@ final class ClientFilter {
     };
   }
 
-  /** One ID or more. */
-  private @Nullable Predicate<Session> ids(int i) {
-    Set<Long> ids = new HashSet<>();
+  /** One ID or more, besides those of earlier filters. */
+  private @Nullable Predicate<Session> ids(int i, Set<Long> ids) {
     for (next = i; next == i || (next < request.argc() && request.isLong(next)); next++) {
       if (!request.isLong(next) || request.longAt(next) < 1) {
         return wrong("ERR client-id should be greater than 0");

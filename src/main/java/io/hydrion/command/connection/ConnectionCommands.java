@@ -299,6 +299,7 @@ public final class ConnectionCommands {
     transactions.discard(session);
     context.pubSub().forget(session);
     events.subscriptions().forget(session);
+    context.tracking().disable(session);
     session.selectDatabase(0);
     request.db().select(0);
     session.setResp3(false);
@@ -307,6 +308,7 @@ public final class ConnectionCommands {
     session.labels().setName("");
     session.setNoEvict(false);
     session.setNoTouch(false);
+    session.setImportSource(false);
     session.cluster().setReadsFromReplicas(false);
     session.cluster().setAcks(ClusterState.Acks.DEFAULT);
     session.setAsking(false);

@@ -316,7 +316,7 @@ public final class InfoSections {
     out.put(Metric.CLIENT_RECENT_MAX_INPUT_BUFFER, input);
     out.put(Metric.CLIENT_RECENT_MAX_OUTPUT_BUFFER, output);
     out.put(Metric.BLOCKED_CLIENTS, blocked);
-    out.put(Metric.TRACKING_CLIENTS, 0);
+    out.put(Metric.TRACKING_CLIENTS, context.tracking().clients());
     out.put(Metric.PUBSUB_CLIENTS, context.pubSub().clients());
     out.put(Metric.WATCHING_CLIENTS, watching);
     out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, context.waiters().timed().size());
@@ -538,9 +538,11 @@ public final class InfoSections {
     out.put(Metric.MIGRATE_CACHED_SOCKETS, 0);
     out.put(Metric.SLAVE_EXPIRES_TRACKED_KEYS, 0);
     defragmentation();
-    out.put(Metric.TRACKING_TOTAL_KEYS, 0);
-    out.put(Metric.TRACKING_TOTAL_ITEMS, 0);
-    out.put(Metric.TRACKING_TOTAL_PREFIXES, 0);
+    out.put(Metric.TRACKING_TOTAL_KEYS, context.tracking().keys());
+    out.put(Metric.TRACKING_TOTAL_ITEMS, context.tracking().items());
+    out.put(Metric.TRACKING_TOTAL_PREFIXES, context.tracking().prefixes());
+    out.put(Metric.TRACKING_EVICTED_KEYS, context.tracking().evictedKeys());
+    out.put(Metric.TRACKING_OVERFLOWS, context.tracking().overflows());
     out.put(Metric.UNEXPECTED_ERROR_REPLIES, 0);
     out.put(Metric.TOTAL_ERROR_REPLIES, context.telemetry().errors().total());
     out.put(Metric.DUMP_PAYLOAD_SANITIZATIONS, 0);

@@ -46,6 +46,7 @@ public record InfoSources(
     context.rateLimiter().resetCount();
     context.logins().resetCount();
     context.clientMemory().resetCount();
+    context.tracking().resetCounts();
     eviction.resetCount();
     reclaimer.resetCounts();
     expiry.resetCounts();

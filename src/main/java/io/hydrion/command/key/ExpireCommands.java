@@ -128,7 +128,7 @@ public final class ExpireCommands {
         || value * unit > Long.MAX_VALUE - base) {
       throw new CommandError(Errors.invalidExpire(request.command().fullName()));
     }
-    long at = Math.min(LAST, value * unit + base);
+    long at = Math.clamp(value * unit + base, 0, LAST);
     Entry entry = request.key(1);
     if (!request.db().write(entry) || !allows(options, entry, at)) {
       out.integer(0);

@@ -158,29 +158,8 @@ public final class ReplicationCommands {
       impersonate(request, out);
       return;
     } else if (request.argc() == 3
-        && request.is(1, "cluster-epoch")
-        && request.isLong(2)
-        && request.session().peer() == Session.Peer.NODE) {
-      request
-          .session()
-          .cluster()
-          .setPeerEpoch(new ClusterState.Epoch(request.longAt(2), context.clock().nanos()));
-      out.ok();
-      return;
-    } else if (request.argc() == 3
-        && request.is(1, "cluster-database")
-        && request.session().peer() == Session.Peer.NODE) {
-      long database = request.integer(2);
-      if (database < 0 || database >= request.keyspace().stores().capacity()) {
-        throw new CommandError(Errors.DB_INDEX);
-      }
-      request.session().selectDatabase((int) database);
-      out.ok();
-      return;
-    } else if (request.argc() == 3
-        && request.is(1, "cluster-notifications")
-        && request.session().peer() == Session.Peer.NODE) {
-      context.pubSub().addRelay(request.session());
+        && request.session().peer() == Session.Peer.NODE
+        && configureNode(request)) {
       out.ok();
       return;
     }
@@ -201,6 +180,30 @@ public final class ReplicationCommands {
       }
     }
     out.ok();
+  }
+
+  /** Applies an option that only another node of the cluster has; false if it is none. */
+  private boolean configureNode(Request request) {
+    Session node = request.session();
+    switch (request.text(1).toLowerCase(Locale.ROOT)) {
+      case "cluster-epoch" ->
+          node.cluster()
+              .setPeerEpoch(new ClusterState.Epoch(request.integer(2), context.clock().nanos()));
+      case "cluster-database" -> {
+        long database = request.integer(2);
+        if (database < 0 || database >= request.keyspace().stores().capacity()) {
+          throw new CommandError(Errors.DB_INDEX);
+        }
+        node.selectDatabase((int) database);
+      }
+      case "cluster-writer" -> node.cluster().setForwardedWriter(request.integer(2));
+      case "cluster-notifications" -> context.pubSub().addRelay(node);
+      case "cluster-invalidations" -> context.tracking().addRelay(node);
+      default -> {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Another node names the user, the permissions and the CLIENT ACKS of its next commands. */

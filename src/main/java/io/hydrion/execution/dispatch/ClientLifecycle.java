@@ -37,6 +37,7 @@ public final class ClientLifecycle {
     context.sessions().remove(session);
     context.clientMemory().forget(session);
     endDeliveries(session);
+    context.tracking().forget(session);
     transactions.discard(session);
     forgetReplica.accept(session);
     ClusterState.Forwarding forwarding = session.cluster().forwarding();

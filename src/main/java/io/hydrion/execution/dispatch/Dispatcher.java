@@ -20,6 +20,7 @@ import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
+import io.hydrion.tracking.Tracker;
 import io.hydrion.util.Scheduler;
 import org.jspecify.annotations.Nullable;
 
@@ -165,6 +166,9 @@ public final class Dispatcher {
       }
     }
     RespWriter out = worker.out();
+    if (Tracker.of(session) instanceof Tracker tracker) {
+      tracker.beginCommand(worker);
+    }
     out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
     runChecked(session, worker, a, i, command);
@@ -174,6 +178,9 @@ public final class Dispatcher {
     }
     session.replies().endReply();
     out.setMuted(false);
+    if (Tracker.of(session) instanceof Tracker tracker) {
+      tracker.endCommand(worker, command);
+    }
   }
 
   /**

@@ -10,7 +10,7 @@ import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 
 /**
- * Writes streams as Redis 7.0 does: entries in listpacks, then the counters and the groups; or as
+ * Writes streams as Redis 7.2 does: entries in listpacks, then the counters and the groups; or as
  * Redis 8.8 does, if there are idempotent IDs or released entries.
  */
 final class RdbStreamWriter {
@@ -58,7 +58,7 @@ final class RdbStreamWriter {
 
   /** Writes a type and a value that has all of a stream but its entries. */
   void writeWithoutEntries(StreamValue stream) {
-    out.u8(RdbType.STREAM_LISTPACKS_5); // older ones lack when a consumer was last active
+    out.u8(RdbType.STREAM_LISTPACKS_5);
     out.length(0);
     rest(stream, true);
   }
@@ -278,9 +278,7 @@ final class RdbStreamWriter {
         group.consumerNameOffset(consumer),
         group.consumerNameLength(consumer));
     out.int64(group.seen(consumer));
-    if (hasAll) {
-      out.int64(group.active(consumer));
-    }
+    out.int64(group.active(consumer));
     out.length(group.pendingOf(consumer));
     for (boolean more = group.firstPendingOf(consumer, 0, 0);
         more;

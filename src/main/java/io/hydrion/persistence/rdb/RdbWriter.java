@@ -19,6 +19,9 @@ public final class RdbWriter {
   /** The RDB version of Redis 7.0. */
   public static final int VERSION = 10;
 
+  /** The first RDB version that has when a stream's consumer was last active: Redis 7.2's. */
+  private static final int VERSION_OF_ACTIVE_TIMES = 11;
+
   /** The first RDB version in which hash fields can expire: Redis 7.4's. */
   public static final int VERSION_OF_FIELD_EXPIRIES = 12;
 
@@ -28,14 +31,14 @@ public final class RdbWriter {
    */
   public static final int VERSION_OF_ARRAYS = 14;
 
-  /**
-   * The RDB version that a file needs.
-   *
-   * @param fieldsExpire whether a hash has fields that expire
-   * @param isNewer whether there is a value that only Redis 8.8 can read
-   */
-  public static int versionFor(boolean fieldsExpire, boolean isNewer) {
-    return isNewer ? VERSION_OF_ARRAYS : fieldsExpire ? VERSION_OF_FIELD_EXPIRIES : VERSION;
+  /** The oldest RDB version that loses nothing of a partition; its lock is held. */
+  public static int versionFor(Partition partition) {
+    if (partition.newer() > 0) {
+      return VERSION_OF_ARRAYS;
+    } else if (partition.fieldExpiring() > 0) {
+      return VERSION_OF_FIELD_EXPIRIES;
+    }
+    return partition.mayHaveConsumers() ? VERSION_OF_ACTIVE_TIMES : VERSION;
   }
 
   /** Ends a value as DUMP does: with the RDB version and a checksum. */
@@ -95,14 +98,7 @@ public final class RdbWriter {
       case HASH -> hash((HashValue) value);
       case LIST -> list((ListValue) value);
       case SORTED_SET -> sortedSet((SortedSetValue) value);
-      case STREAM -> {
-        boolean isNewer = ((StreamValue) value).isNewer();
-        begin(isNewer ? RdbType.STREAM_LISTPACKS_5 : RdbType.STREAM_LISTPACKS_2);
-        if (isNewer) {
-          version = VERSION_OF_ARRAYS;
-        }
-        new RdbStreamWriter(out).write((StreamValue) value, isNewer);
-      }
+      case STREAM -> stream((StreamValue) value);
       case ARRAY -> array((ArrayValue) value);
       case OBJECT -> {
         begin(RdbType.MODULE_2);
@@ -134,6 +130,19 @@ public final class RdbWriter {
       out.length(RdbReader.ARRAY_STRING);
       out.string(array.bytes(), array.offset(), array.length());
     }
+  }
+
+  private void stream(StreamValue stream) {
+    int type = RdbType.STREAM_LISTPACKS_2;
+    if (stream.isNewer()) {
+      type = RdbType.STREAM_LISTPACKS_5;
+      version = VERSION_OF_ARRAYS;
+    } else if (stream.hasConsumers()) {
+      type = RdbType.STREAM_LISTPACKS_3;
+      version = Math.max(version, VERSION_OF_ACTIVE_TIMES);
+    }
+    begin(type);
+    new RdbStreamWriter(out).write(stream, type == RdbType.STREAM_LISTPACKS_5);
   }
 
   private void sortedSet(SortedSetValue set) {

@@ -173,8 +173,7 @@ public final class Snapshot {
     for (StoreDefinition store : stores) {
       omitted.set(store.number(), isDurable && !store.options().persists());
     }
-    boolean fieldsExpire = false;
-    boolean isNewer = false;
+    int needed = RdbWriter.VERSION;
     for (Part part : parts) {
       for (int db = 0; db < keysOf.length; db++) {
         Partition partition = part.shard.partition(db);
@@ -184,8 +183,7 @@ public final class Snapshot {
           keysOf[db] += keys;
           size += keys;
           expiringOf[db] += partition.expiring();
-          fieldsExpire |= partition.fieldExpiring() > 0;
-          isNewer |= partition.newer() > 0;
+          needed = Math.max(needed, RdbWriter.versionFor(partition));
           if (partition.cold() instanceof ColdKeys cold && cold.onDisk() > 0) {
             coldParts.add(new ColdPart(part.shard, db, cold, cold.onDisk()));
           }
@@ -193,7 +191,7 @@ public final class Snapshot {
       }
       part.shard.beginSnapshot(number, part);
     }
-    version = RdbWriter.versionFor(fieldsExpire, isNewer);
+    version = needed;
     try {
       disk = coldParts.isEmpty() ? null : keyspace.stores().openTier().disk().snapshot();
     } catch (TierException e) {

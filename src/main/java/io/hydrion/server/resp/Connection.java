@@ -704,6 +704,20 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   @Override
+  public boolean takesPushes() {
+    return true;
+  }
+
+  @Override
+  public void sendNow(byte[] bytes) {
+    writeMessages();
+    if (channel.isActive() && !session.isCutOff()) {
+      write(Unpooled.wrappedBuffer(bytes), channel.voidPromise());
+      flush();
+    }
+  }
+
+  @Override
   public void sendFullSync(byte[] bytes, int length) {
     if (!channel.eventLoop().inEventLoop()) {
       ClientOutput.super.sendFullSync(bytes, length);

@@ -78,6 +78,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   // How the other node runs the next command.
   private @Nullable AclRules rules;
   private long sentEpoch;
+  private long writer;
 
   /** Negative: not known. */
   private int database;
@@ -175,6 +176,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
             command("REPLCONF", "cluster-database", Integer.toString(caller.database())),
             1,
             this::checkAccepted);
+      }
+      if (caller.writer() != writer) { // an older node refuses this, and only NOLOOP suffers
+        writer = caller.writer();
+        add(command("REPLCONF", "cluster-writer", Long.toString(writer)), 1, reply -> {});
       }
       database = caller.selects() ? -1 : caller.database();
       add(commands, count, then);

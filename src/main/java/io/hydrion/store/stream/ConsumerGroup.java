@@ -146,6 +146,7 @@ public final class ConsumerGroup {
     int consumer = consumers.add(-1 - consumers.rank(name, off, len), name, off, len);
     setSeen(consumer, now);
     setActive(consumer, -1);
+    overflow.markConsumers();
     return consumer;
   }
 

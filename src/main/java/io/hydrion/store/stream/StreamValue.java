@@ -10,6 +10,7 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.NameTable;
 import io.hydrion.util.ByteRanges;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -225,6 +226,11 @@ public final class StreamValue extends AggregateValue {
     if (keyEntry.isNewer()) {
       partition.setNewer(keyEntry, isNewer());
     }
+  }
+
+  /** Whether any of its groups has a consumer. */
+  public boolean hasConsumers() {
+    return IntStream.range(0, groupCount()).anyMatch(i -> groupAt(i).consumerCount() > 0);
   }
 
   /** Whether the stream has idempotent IDs or released entries, as Redis has since 8.8. */

@@ -24,6 +24,17 @@ class ConnectionFamiliesTest extends CommandTest {
   }
 
   @Test
+  void clientList_repeatedIdFilters_addUp() {
+    String id = String.valueOf(run("CLIENT", "ID"));
+    assertThat(run("CLIENT", "LIST", "ID", id, "ID", "999"))
+        .asString()
+        .startsWith("id=" + id + " ");
+    assertThat(run("CLIENT", "LIST", "NOT-ID", id, "NOT-ID", "999"))
+        .asString()
+        .doesNotContain("id=" + id + " ");
+  }
+
+  @Test
   void clientInfo_hasTheFieldsOfRedis() {
     List<String> names = new ArrayList<>();
     for (String pair : String.valueOf(run("CLIENT", "INFO")).strip().split(" ")) {

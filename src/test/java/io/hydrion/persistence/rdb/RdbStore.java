@@ -91,14 +91,12 @@ final class RdbStore implements RdbFileSink {
     RdbFileWriter writer = new RdbFileWriter(file, sums);
     shard.lock();
     try {
-      boolean fieldsExpire = false;
-      boolean isNewer = false;
+      int version = RdbWriter.VERSION;
       for (int db = 0; db < DATABASES; db++) {
-        Partition partition = shard.partition(db);
-        fieldsExpire |= partition != null && partition.fieldExpiring() > 0;
-        isNewer |= partition != null && partition.newer() > 0;
+        if (shard.partition(db) instanceof Partition partition) {
+          version = Math.max(version, RdbWriter.versionFor(partition));
+        }
       }
-      int version = RdbWriter.versionFor(fieldsExpire, isNewer);
       writer.head(version);
       writer.writeAuxFields(
           "7.0.15", 1_700_000_000, 1_000_000, RdbFileWriter.Replication.NONE, false);

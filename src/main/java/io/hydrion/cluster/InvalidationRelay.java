@@ -1,0 +1,52 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.execution.Request;
+import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Tracking;
+import java.util.BitSet;
+import java.util.function.Supplier;
+
+/** Tells clients of the proxy that cache keys of the changes on other nodes. Thread-safe. */
+record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) implements Feeds.Relay {
+  /** Whether a command turns tracking on. */
+  static boolean isNeededBy(Request request) {
+    return request.command().fullName().equals("client|tracking") && request.is(2, "on");
+  }
+
+  @Override
+  public String option() {
+    return "cluster-invalidations";
+  }
+
+  @Override
+  public boolean isWanted() {
+    return tracking.hasClusterClients();
+  }
+
+  @Override
+  public void deliver(byte[] push) {
+    tracking.receive(push);
+  }
+
+  /** Invalidates all that the node may have changed: its slots, and those that it imports. */
+  @Override
+  public void missed(NodeInfo from) {
+    if (!isWanted()) {
+      return;
+    }
+    Topology topology = view.get().topology();
+    for (Node node : topology.nodes()) {
+      if (node.info().address().equals(from.address())) {
+        BitSet slots = topology.slots(node.id());
+        topology.moves().keySet().stream()
+            .filter(slot -> node.equals(topology.target(slot)))
+            .forEach(slots::set);
+        tracking.invalidateSlots(slots, Origin.Kind.REMOTE);
+      }
+    }
+  }
+}
