@@ -12,6 +12,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.Session;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Encoding;
@@ -45,7 +46,7 @@ import io.hydrion.util.NameBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Executor;
+import java.util.concurrent.CompletionStage;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -69,7 +70,7 @@ public final class Database implements AggregateValue.Owner {
   private final Stores stores;
   private final KeyListeners listeners;
   private final Tracking tracking;
-  private final Executor afterCommand;
+  private final Origin.AfterCommand afterCommand;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
   private final List<ValueDraft> drafts = new ArrayList<>();
@@ -101,7 +102,7 @@ public final class Database implements AggregateValue.Owner {
     stores = context.keyspace().stores();
     listeners = context.keyListeners();
     tracking = context.tracking();
-    afterCommand = request::afterReply;
+    afterCommand = sending -> request.afterReply(() -> send(sending));
     waiters = context.waiters();
     keyspace = context.keyspace();
   }
@@ -879,6 +880,14 @@ public final class Database implements AggregateValue.Owner {
       Origin origin =
           origin(change == Change.SLOT_MOVE, isAskedFor ? Tracker.writerId(request.client()) : 0);
       tracking.invalidate(index, entry.keyBytes(), entry.keyOffset(), entry.keyLength(), origin);
+    }
+  }
+
+  /** Invalidations leave before the writer's reply: both clients may be in one application. */
+  private void send(Origin.Sending invalidations) {
+    CompletionStage<?> sent = invalidations.start();
+    if (worker.current() instanceof Session writer) {
+      writer.output().flushAfter(sent);
     }
   }
 

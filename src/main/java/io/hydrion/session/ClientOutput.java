@@ -1,6 +1,7 @@
 package io.hydrion.session;
 
 import java.util.Arrays;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,12 @@ public interface ClientOutput {
   default void sendNow(byte[] bytes) {
     send(bytes);
   }
+
+  /**
+   * Lets the latest replies wait for a short task of another thread, unless they could then wait
+   * for ever new ones. Called by the thread that runs the client's commands.
+   */
+  default void flushAfter(CompletionStage<?> task) {}
 
   /** Sends the first bytes of an array that the caller will reuse. */
   default void sendFullSync(byte[] bytes, int length) {

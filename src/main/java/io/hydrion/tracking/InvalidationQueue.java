@@ -9,7 +9,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
-import java.util.concurrent.Executor;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -30,6 +31,8 @@ final class InvalidationQueue {
 
   private static final int BYTES_MAX = 16 << 20;
   private static final int SENT_AT_ONCE = 16 * 1024;
+  private static final int OVERDUE_TICKS = 20;
+  private static final CompletionStage<?> DONE = CompletableFuture.completedFuture(null);
 
   /** The memory of all queues, in bytes. */
   static final class Account {
@@ -52,11 +55,14 @@ final class InvalidationQueue {
   private long openBytes;
   private volatile long bytes;
   private boolean hasOverflowed;
-  private boolean isScheduled;
+  private @Nullable CompletableFuture<?> scheduled;
   private boolean isClosed;
 
   /** Who has been asked to {@link #wake} the queue, and has not done so yet. */
-  private @Nullable Executor waker;
+  private Origin.@Nullable AfterCommand waker;
+
+  /** When to stop waiting for that; 0: not decided yet. */
+  private long dueTick;
 
   InvalidationQueue(Session session, Account account) {
     this.session = session;
@@ -75,7 +81,7 @@ final class InvalidationQueue {
   }
 
   /** Queues a message whose keys take so many bytes. */
-  synchronized void add(Invalidation message, int keyBytes, Executor afterCommand) {
+  synchronized void add(Invalidation message, int keyBytes, Origin.AfterCommand afterCommand) {
     boolean isRepeated =
         message instanceof Invalidation.All
             && !queued.isEmpty()
@@ -91,7 +97,7 @@ final class InvalidationQueue {
       Object topic,
       byte[] key,
       Function<Collection<byte[]>, Invalidation> newMessage,
-      Executor afterCommand) {
+      Origin.AfterCommand afterCommand) {
     Collection<byte[]> keys = open.get(topic);
     if ((keys == null || !keys.contains(key)) && reserve(key.length)) {
       if (keys == null) {
@@ -131,7 +137,7 @@ final class InvalidationQueue {
     return account.bytes.addAndGet(delta);
   }
 
-  private void wakeBy(Executor afterCommand) {
+  private void wakeBy(Origin.AfterCommand afterCommand) {
     if (!afterCommand.equals(waker)) {
       waker = afterCommand;
       afterCommand.execute(this::wake);
@@ -143,21 +149,37 @@ final class InvalidationQueue {
     openBytes = 0;
   }
 
-  /** Has the connection's thread send what is queued. */
-  synchronized void wake() {
+  /** Has the connection's thread send what is queued; see {@link Origin.Sending}. */
+  synchronized CompletionStage<?> wake() {
     waker = null;
+    dueTick = 0;
     endBatches();
-    if (!queued.isEmpty() && !isScheduled) {
-      isScheduled = true;
-      session.output().execute(this::send);
+    if (!queued.isEmpty() && scheduled == null) {
+      CompletableFuture<?> sent = new CompletableFuture<>();
+      scheduled = sent;
+      session.output().execute(() -> send(sent));
+    }
+    return scheduled == null || isForNode ? DONE : scheduled;
+  }
+
+  /** Wakes the queue for a command that takes long, or has failed before it could. */
+  synchronized void wakeIfOverdue(long tick) {
+    if (waker != null && dueTick == 0) {
+      dueTick = tick + OVERDUE_TICKS;
+    } else if (waker != null && tick >= dueTick) {
+      wake();
     }
   }
 
-  private void send() {
+  private void send(CompletableFuture<?> sent) {
     synchronized (this) {
-      isScheduled = false;
+      scheduled = null;
     }
-    drainTo(session.output()::sendNow);
+    try {
+      drainTo(session.output()::sendNow);
+    } finally {
+      sent.complete(null);
+    }
   }
 
   boolean isEmpty() {

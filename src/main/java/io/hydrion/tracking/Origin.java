@@ -1,16 +1,28 @@
 package io.hydrion.tracking;
 
-import java.util.concurrent.Executor;
+import java.util.concurrent.CompletionStage;
 
 /**
  * Where a change of keys comes from.
  *
  * @param writer the {@link Tracker#writerId} of the client that has made it; 0: none
- * @param afterCommand runs a task once the command has ended and its reply is on its way
  */
-public record Origin(Kind kind, long writer, Executor afterCommand) {
-  /** Runs tasks at once, for changes without a command. */
-  public static final Executor NOW = Runnable::run;
+public record Origin(Kind kind, long writer, AfterCommand afterCommand) {
+  /** Sends at once, for changes without a command. */
+  public static final AfterCommand NOW = Sending::start;
+
+  /** Sends a client's invalidations. */
+  @FunctionalInterface
+  public interface Sending {
+    /** Completes when the client's thread has sent what it can. */
+    CompletionStage<?> start();
+  }
+
+  /** Starts a sending once the command has ended, and has written its reply. */
+  @FunctionalInterface
+  public interface AfterCommand {
+    void execute(Sending sending);
+  }
 
   /** Decides who hears of a change, so that a client of a cluster hears of it once. */
   public enum Kind {

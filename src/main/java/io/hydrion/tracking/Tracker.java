@@ -12,7 +12,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
-import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -258,10 +257,10 @@ public final class Tracker implements TrackingState {
    * Sends what a command has left behind that is slow or has failed, and invalidates all if the
    * client may now see changes that it has not been told of.
    */
-  void tick() {
+  void tick(long tick) {
     Tracker receiver = options.redirect instanceof Session target ? of(target) : this;
-    if (receiver != null && !receiver.queue.isEmpty()) {
-      receiver.queue.wake();
+    if (receiver != null) {
+      receiver.queue.wakeIfOverdue(tick);
     }
     AclRules old = hiddenBy;
     if (old != null && session.account() instanceof User user && !user.rules().equals(old)) {
@@ -270,13 +269,13 @@ public final class Tracker implements TrackingState {
     }
   }
 
-  void invalidate(byte[] key, Executor afterCommand) {
+  void invalidate(byte[] key, Origin.AfterCommand afterCommand) {
     if (receiver(afterCommand) instanceof InvalidationQueue to) {
       to.add(new Invalidation.Keys(List.of(key)), key.length, afterCommand);
     }
   }
 
-  void invalidateAll(Executor afterCommand) {
+  void invalidateAll(Origin.AfterCommand afterCommand) {
     if (receiver(afterCommand) instanceof InvalidationQueue to) {
       to.add(Invalidation.ALL, 0, afterCommand);
     }
@@ -297,7 +296,7 @@ public final class Tracker implements TrackingState {
   }
 
   /** Where an invalidation goes; null: nowhere. The client learns of a broken redirection. */
-  private @Nullable InvalidationQueue receiver(Executor afterCommand) {
+  private @Nullable InvalidationQueue receiver(Origin.AfterCommand afterCommand) {
     Session target = options.redirect;
     if (target == null) {
       return session.isResp3() ? queue : null;

@@ -86,7 +86,7 @@ public final class Tracking {
     isActive = true;
     if (!isTicking) {
       isTicking = true;
-      tick();
+      tick(0);
     }
   }
 
@@ -268,10 +268,10 @@ public final class Tracking {
   /** Applies a push message of a node for which this one is a {@linkplain #addRelay relay}. */
   public void receive(byte[] push) {
     if (Invalidation.Relayed.read(push) instanceof Invalidation.Relayed message) {
-      List<Runnable> afterAll = new ArrayList<>();
+      List<Origin.Sending> afterAll = new ArrayList<>();
       Origin origin = new Origin(Origin.Kind.REMOTE, message.writer(), afterAll::add);
       message.keys().forEach(key -> invalidate(message.database(), key, 0, key.length, origin));
-      afterAll.forEach(Runnable::run);
+      afterAll.forEach(Origin.Sending::start);
     } else {
       invalidateAll(Origin.of(Origin.Kind.REMOTE));
     }
@@ -302,15 +302,15 @@ public final class Tracking {
     evict(EVICTIONS_PER_TICK);
   }
 
-  private void tick() {
+  private void tick(long number) {
     synchronized (this) {
       isTicking = isActive;
       if (isTicking) {
-        var unused = timers.after(TICK_MILLIS, this::tick);
+        var unused = timers.after(TICK_MILLIS, () -> tick(number + 1));
       }
     }
     applyLimits();
-    trackers.values().forEach(Tracker::tick);
+    trackers.values().forEach(tracker -> tracker.tick(number));
   }
 
   // ---- statistics

@@ -8,6 +8,7 @@ import it.unimi.dsi.fastutil.longs.LongSet;
 import it.unimi.dsi.fastutil.objects.Object2ObjectLinkedOpenHashMap;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
@@ -151,7 +152,7 @@ final class TrackingTable {
   }
 
   private void remove(Stripe stripe, ByteKey name, ObjLongConsumer<byte[]> removed) {
-    LongSet clients = stripe.readers.remove(name);
+    LongSet clients = Objects.requireNonNull(stripe.readers.remove(name));
     countKey(stripe, name.bytes(), -1);
     countItems(stripe, -clients.size());
     clients.forEach((long client) -> removed.accept(name.bytes(), client));

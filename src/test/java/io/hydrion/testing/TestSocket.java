@@ -65,6 +65,11 @@ public final class TestSocket implements Closeable {
     }
   }
 
+  /** Whether anything has arrived that has not been read. */
+  public boolean hasInput() throws IOException {
+    return length > 0 || in.available() > 0;
+  }
+
   /** The next so many replies. */
   public List<@Nullable Object> read(int count) throws IOException {
     List<@Nullable Object> replies = new ArrayList<>();

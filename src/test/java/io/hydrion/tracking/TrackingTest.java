@@ -9,6 +9,7 @@ import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.session.Session;
 import io.hydrion.testing.CacheRace;
 import io.hydrion.testing.CachingClient;
 import io.hydrion.testing.CommandTest;
@@ -25,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -184,6 +186,32 @@ class TrackingTest {
     run("SCRIPT KILL");
     assertThat(client.socket.read()).asString().contains("killed");
     assertThat(client.takeInvalidated()).hasSize(1);
+  }
+
+  /** Clients look into their sockets, without waiting, before they use a cached value. */
+  @Test
+  void write_isAcknowledgedOnlyAfterItsInvalidationsHaveLeft() throws IOException {
+    CachingClient client = client("");
+    client.call("GET k");
+    Session reader = TestServers.engine(server).context().sessions().sorted().getLast();
+    TestSocket writer = keep(new TestSocket(server.port()));
+    Session writing =
+        TestServers.engine(server).context().sessions().find((Long) writer.call("CLIENT", "ID"));
+    assertThat(writing.output().ioThread()).isNotEqualTo(reader.output().ioThread());
+    CompletableFuture<Void> busyLoop = new CompletableFuture<>();
+    reader.output().execute(busyLoop::join);
+    try {
+      writer.send("SET k 1".split(" "));
+      await().atMost(PATIENCE).until(() -> CommandTest.run(server.client(), "GET", "k") != null);
+      for (int round = 0; round < 2; round++) { // the loop would have sent the reply by then
+        CompletableFuture.runAsync(() -> {}, writing.output()::execute).join();
+      }
+      assertThat(writer.hasInput()).isFalse();
+    } finally {
+      busyLoop.complete(null);
+    }
+    assertThat(writer.read()).isEqualTo("OK");
+    client.awaitInvalidation("k");
   }
 
   @Test

@@ -34,9 +34,11 @@ import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.unix.UnixChannel;
 import java.io.IOException;
 import java.util.Queue;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.apache.logging.log4j.LogManager;
@@ -111,6 +113,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** The log position that unsent replies wait for; 0: none. */
   private long awaited;
+
+  /** How many tasks of {@link #flushAfter} have not ended, and whether a flush waits for them. */
+  private final AtomicInteger awaitedTasks = new AtomicInteger();
+
+  private boolean isFlushDeferred;
 
   /** The client gets this server's changes, among which there is no place for replies. */
   private boolean isReplica;
@@ -339,7 +346,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** Suspends commands while too many replies wait for the log, or for another node. */
   private boolean stall() {
     ReplyQueue waiting = order;
-    boolean waits = awaited != 0 || (waiting != null && waiting.isHeld());
+    boolean waits = isHeld() || (waiting != null && waiting.isHeld());
     boolean isFull =
         waits && !stalled && (pendingBytes() > HELD_MAX || (waiting != null && waiting.isFull()));
     if (isFull || (!stalled && isBackedUp())) {
@@ -601,8 +608,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       awaitReplicas();
       boolean unused = stall();
     }
-    if (awaited == 0 || loop.isAcknowledged(this, awaited, channel.eventLoop())) {
+    if (awaited != 0 && loop.isAcknowledged(this, awaited, channel.eventLoop())) {
       awaited = 0;
+    }
+    isFlushDeferred = awaitedTasks.get() > 0;
+    if (!isHeld()) {
       channel.flush();
       loop.worker.stats().writes++;
       if (isBackedUp()) {
@@ -614,9 +624,22 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     backend.context().clientMemory().update(session);
   }
 
+  @Override
+  public void flushAfter(CompletionStage<?> task) {
+    if (!isFlushDeferred && !task.toCompletableFuture().isDone()) {
+      awaitedTasks.incrementAndGet();
+      task.thenRun(
+          () -> {
+            if (awaitedTasks.decrementAndGet() == 0) {
+              execute(this::flushHeld);
+            }
+          });
+    }
+  }
+
   /** Whether {@link #flush} has held the latest replies. */
   private boolean isHeld() {
-    return awaited != 0;
+    return awaited != 0 || isFlushDeferred;
   }
 
   /** Sends held replies, and resumes what had to wait for that. */
