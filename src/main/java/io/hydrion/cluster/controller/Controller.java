@@ -709,7 +709,7 @@ public final class Controller {
       if (replicas.size() <= rules.replicas) {
         continue;
       }
-      for (Node spare : replicas.reversed()) {
+      for (Node spare : Placement.sparesInOrder(primary, replicas)) {
         Node needy = Placement.primaryFor(spare, topology, primaries, rules.replicas);
         boolean mayLead =
             lacksPrimary && spare.info().weight() > 0 && !spare.info().refusesFailover();

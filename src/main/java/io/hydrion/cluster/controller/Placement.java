@@ -249,6 +249,15 @@ public final class Placement {
     return neediest;
   }
 
+  /** The order in which a shard gives replicas away: last those that are alone in their zone. */
+  static List<Node> sparesInOrder(Node primary, List<Node> replicas) {
+    Map<String, Integer> perZone = new HashMap<>(Map.of(primary.info().zone(), 1));
+    replicas.forEach(node -> perZone.merge(node.info().zone(), 1, Integer::sum));
+    return replicas.reversed().stream()
+        .sorted(Comparator.comparing(node -> perZone.getOrDefault(node.info().zone(), 0) == 1))
+        .toList();
+  }
+
   /** How many nodes of a cluster vote on its topology. */
   static int voterCount(int nodes) {
     return nodes < 3 ? 1 : nodes < 5 ? 3 : nodes < 50 ? 5 : 7;

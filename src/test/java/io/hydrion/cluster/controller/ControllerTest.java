@@ -711,6 +711,20 @@ class ControllerTest {
   }
 
   @Test
+  void growingCluster_keepsEachShardInTwoZones() throws Exception {
+    for (int i = 0; i < 4; i++) {
+      String id = "node" + i;
+      infos.put(id, new NodeInfo(id, 1, 2, "", i < 2 ? "east" : "west", 1));
+    }
+    start(0, 3);
+    run(10);
+    start(3, 4);
+    run(10);
+    assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node2");
+    assertThat(topology.replicas("node3")).map(Node::id).containsExactly("node1");
+  }
+
+  @Test
   void drainedNode_getsTimeToLeave_beforeItBecomesAReplica() throws Exception {
     controller.setRules(new Controller.Rules(LEASE, 0, true, true, true));
     start(0, 2);
