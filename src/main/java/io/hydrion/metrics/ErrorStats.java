@@ -73,6 +73,11 @@ public final class ErrorStats {
     return total.sum();
   }
 
+  /** How many errors had this code, since the last reset. */
+  public long total(String code) {
+    return byCode.get(code) instanceof AtomicLong counter ? counter.get() : 0;
+  }
+
   /** How many codes have been dropped because there were too many. */
   public int dropped() {
     return disabled ? CODES_MAX : 0;

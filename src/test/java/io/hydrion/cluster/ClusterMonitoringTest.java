@@ -10,6 +10,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -117,6 +118,16 @@ class ClusterMonitoringTest extends TwoNodes {
     assertThat(call(first, "INFO.WARNINGS")).doesNotContain("cluster-down");
     call(first, "CLUSTER DELSLOTS 5");
     awaitReply(first, "INFO.WARNINGS", "[[id, cluster-down, severity, critical");
+  }
+
+  @Test
+  void shardWithinOneOfSeveralZones_isAWarning() throws IOException {
+    replicaOfFirst();
+    assertThat(call(first, "INFO.WARNINGS")).doesNotContain("shard-in-one-zone");
+    Hydrion elsewhere = join(Map.of("cluster-zone", "west"));
+    assertThat(call(first, "INFO.WARNINGS")).contains("shard-in-one-zone");
+    call(elsewhere, "CLUSTER REPLICATE " + id(first));
+    assertThat(call(first, "INFO.WARNINGS")).doesNotContain("shard-in-one-zone");
   }
 
   @Test

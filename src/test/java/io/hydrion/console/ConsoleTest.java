@@ -5,9 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
-import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
-import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.URLEncoder;
@@ -17,64 +15,15 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.Keys;
 
 /** The console in a real browser. */
-@Tag("long")
-@Timeout(180)
-class ConsoleTest {
+class ConsoleTest extends ConsoleFixture {
   private static final String MARKUP = "<img src=x onerror=alert(1)>";
   private static final String ALL_BYTES =
       IntStream.range(0, 256).mapToObj(Character::toString).collect(Collectors.joining());
-
-  @AutoClose private static Browser browser;
-
-  @AutoClose private final HttpServerFixture http = new HttpServerFixture();
-  private final HydrionClient client = http.server.client();
-
-  @BeforeAll
-  static void startBrowser() {
-    browser = new Browser();
-  }
-
-  @AfterEach
-  void nothingWasThrownOrBlocked() {
-    assertThat(browser.errors()).isEmpty();
-  }
-
-  /** Arguments and replies have a character for each byte. */
-  private String call(String... command) {
-    return text(client.call(Stream.of(command).map(Bytes::of).toArray(byte[][]::new)));
-  }
-
-  private static String text(@Nullable Object reply) {
-    return switch (reply) {
-      case byte[] bytes -> Bytes.string(bytes);
-      case List<?> list -> list.stream().map(ConsoleTest::text).collect(Collectors.joining(" "));
-      case null, default -> String.valueOf(reply);
-    };
-  }
-
-  private void open(String view) {
-    browser.open(http.server, view);
-  }
-
-  private static void showKey(String escaped) {
-    browser.go("keys?key=" + URLEncoder.encode(escaped, StandardCharsets.UTF_8));
-    eventually(
-        () ->
-            assertThat(browser.run("return document.querySelector('h2')?.innerText"))
-                .isEqualTo(escaped));
-  }
 
   private static void editRow(String row, String field, String value) {
     browser.clickInRow(row, "Edit");
@@ -524,12 +473,14 @@ class ConsoleTest {
     assertThat(browser.errors()).anyMatch(error -> error.contains("Content Security Policy"));
   }
 
-  private static Hydrion startNode() {
+  private static Hydrion startNode(Path folder) throws IOException {
     return Hydrion.start(
         Config.builder()
             .port(0)
             .httpPort(0)
             .bind("127.0.0.1")
+            .set("dir", Files.createTempDirectory(folder, "node").toString())
+            .set("save", "")
             .set("cluster-enabled", "yes")
             .set("cluster-node-timeout", "4000")
             .set("repl-diskless-sync-delay", "0")
@@ -546,11 +497,11 @@ class ConsoleTest {
 
   @Test
   @SuppressWarnings("try") // one node is closed early
-  void cluster_isShownAndUsedAcrossFailovers() {
-    try (Hydrion own = startNode();
-        Hydrion primary = startNode();
-        Hydrion replica = startNode();
-        Hydrion spare = startNode()) {
+  void cluster_isShownAndUsedAcrossFailovers(@TempDir Path folder) throws IOException {
+    try (Hydrion own = startNode(folder);
+        Hydrion primary = startNode(folder);
+        Hydrion replica = startNode(folder);
+        Hydrion spare = startNode(folder)) {
       cluster(own, "ADDSLOTSRANGE 0 8191");
       String meet = "MEET 127.0.0.1 " + own.port() + " " + own.clusterPort();
       for (Hydrion node : List.of(primary, replica, spare)) {
@@ -579,6 +530,17 @@ class ConsoleTest {
       browser.sees("2 keys");
       browser.click("a");
       browser.sees("outlives its primary");
+      browser.click("Overview");
+      browser.sees("A shard has no replica in sync", "Memory by part");
+      browser.click("Stores");
+      browser.sees("a\tstring", "b\tstring");
+      browser.click("Workbench");
+      browser.type("Command", "event.append a after-the-failover" + Keys.ENTER);
+      browser.sees("(integer) 0");
+      browser.click("Events");
+      browser.sees("Recently written", "after-the-failover");
+      browser.click("Activity");
+      browser.sees("client|list");
     }
   }
 }

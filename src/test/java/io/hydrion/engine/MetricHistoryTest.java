@@ -75,6 +75,7 @@ class MetricHistoryTest {
     assertThat(column("misses", since)).containsExactly(2L, 0L);
     assertThat(column("keys", since)).containsExactly(1L, 1L);
     assertThat(column("memory_keys", since)).allMatch(bytes -> bytes > 100_000);
+    assertThat(column("memory_charged", since)).allMatch(bytes -> bytes > 100_000);
     assertThat(column("p99_ns", since).getFirst()).isNotNull();
     assertThat(column("p99_ns", since).getLast()).isNull();
     assertThat(column("lag_bytes", since)).containsOnlyNulls();
@@ -88,6 +89,23 @@ class MetricHistoryTest {
     assertThat(column("time", 0)).hasSize(1800).endsWith(clock.millis());
     sampleAfter(-20_000);
     assertThat(column("time", 0)).hasSize(1790).isSorted().endsWith(clock.millis());
+  }
+
+  @Test
+  void refusalForLackOfMemory_isAWarningForAMinute() {
+    client.set("a", "x");
+    client.configSet("maxmemory", "1");
+    assertThat(TwoNodes.call(client, "SET b x")).startsWith("OOM");
+    client.configSet("maxmemory", "0");
+    await()
+        .atMost(TwoNodes.PATIENCE)
+        .until(
+            () -> {
+              clock.advanceMillis(1); // a sample replaces one of the same time
+              return TwoNodes.call(client, "INFO.WARNINGS").contains("commands-refused");
+            });
+    clock.advanceMillis(60_000);
+    assertThat(TwoNodes.call(client, "INFO.WARNINGS")).doesNotContain("commands-refused");
   }
 
   @Test

@@ -8,6 +8,8 @@ import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
 import io.hydrion.event.segment.DiskHealth;
 import io.hydrion.execution.ServerContext;
@@ -26,6 +28,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 
 /** The reply of INFO.WARNINGS: what is wrong with this server now, and what to do about it. */
 final class HealthReport {
@@ -44,7 +47,7 @@ final class HealthReport {
    *
    * @param isVisible the databases whose stores may be named
    */
-  HealthReport(InfoSources sources, IntPredicate isVisible) {
+  HealthReport(InfoSources sources, MetricHistory history, IntPredicate isVisible) {
     this.sources = sources;
     context = sources.context();
     files();
@@ -57,6 +60,7 @@ final class HealthReport {
         .filter(store -> isVisible.test(store.database()))
         .forEach(this::store);
     found.addAll(LatencyReport.warnings(context));
+    refusals(history);
     resources();
     found.sort(Comparator.comparing(warning -> !warning.isCritical()));
   }
@@ -76,7 +80,9 @@ final class HealthReport {
     }
     if (!sources.persistence().rdbSaver().stats().lastWorked()) {
       String remedy = REPAIR_DISK + " Then run BGSAVE.";
-      found.add(critical("save-failed", "The last snapshot has failed.", remedy));
+      String effect =
+          sources.persistence().rdbSaver().refusesWrites() ? ", so writes are refused." : ".";
+      found.add(critical("save-failed", "The last snapshot has failed" + effect, remedy));
     }
     if (!log.aofRewriter().stats().lastWorked()) {
       String problem = "The last rewrite of the append log has failed, so the log keeps growing.";
@@ -153,6 +159,38 @@ final class HealthReport {
               "shard-at-risk",
               "A shard has no replica in sync. If its primary fails, its keys are not served.",
               "Start its replicas, or add a node."));
+    }
+    zones(cluster.view().topology());
+  }
+
+  private void zones(Topology topology) {
+    for (Node primary : topology.nodes()) {
+      List<Node> replicas = topology.replicas(primary.id());
+      Predicate<Node> isInItsZone = node -> node.info().zone().equals(primary.info().zone());
+      if (!replicas.isEmpty()
+          && replicas.stream().allMatch(isInItsZone)
+          && !topology.nodes().stream().allMatch(isInItsZone)) {
+        found.add(
+            warning(
+                "shard-in-one-zone",
+                "A shard has all its nodes in one zone. If that zone fails, its keys are not"
+                    + " served.",
+                "Give it a replica from another zone with CLUSTER REPLICATE."));
+        return;
+      }
+    }
+  }
+
+  /** A server that is nearly full refuses commands only at times, or only large ones. */
+  private void refusals(MetricHistory history) {
+    long count = history.oomErrors(context.clock().millis() - 60_000);
+    if (count > 0) {
+      found.add(
+          warning(
+              "commands-refused",
+              "Commands were refused for lack of memory: " + count + " in the last minute.",
+              "Delete keys, raise the limit of the server or the store, or set a policy that"
+                  + " evicts."));
     }
   }
 

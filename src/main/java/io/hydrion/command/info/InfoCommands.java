@@ -56,7 +56,7 @@ public final class InfoCommands {
             .summary("Returns what is wrong with the server, each problem with its remedy.")
             .run(
                 (request, out) ->
-                    new HealthReport(sources, Authorization.visibleDatabases(request))
+                    new HealthReport(sources, history, Authorization.visibleDatabases(request))
                         .writeTo(out)));
   }
 

@@ -32,6 +32,7 @@ public final class MetricHistory {
     EVICTED,
     EXPIRED,
     ERRORS,
+    OOM_ERRORS,
     NET_IN,
     NET_OUT,
     P50_NS,
@@ -39,6 +40,7 @@ public final class MetricHistory {
     CLIENTS,
     KEYS,
     MEMORY_LIMIT,
+    MEMORY_CHARGED,
     MEMORY_KEYS,
     MEMORY_REPLICATION,
     MEMORY_CLIENTS,
@@ -84,6 +86,7 @@ public final class MetricHistory {
     traffic(sample, context.telemetry().counters());
     count(sample, Column.EVICTED, sources.eviction().evictedKeys());
     count(sample, Column.ERRORS, context.telemetry().errors().total());
+    count(sample, Column.OOM_ERRORS, context.telemetry().errors().total("OOM"));
     sample.set(Column.CLIENTS, context.sessions().size());
     sample.set(
         Column.KEYS,
@@ -127,6 +130,7 @@ public final class MetricHistory {
 
   private static void memory(Sample sample, MemoryBudget budget) {
     sample.set(Column.MEMORY_LIMIT, budget.limit());
+    sample.set(Column.MEMORY_CHARGED, budget.charged());
     for (Part part : Part.values()) {
       Column column =
           switch (part) {
@@ -152,6 +156,11 @@ public final class MetricHistory {
 
   private synchronized List<Sample> after(long millis) {
     return samples.stream().filter(sample -> sample.get(Column.TIME) > millis).toList();
+  }
+
+  /** The OOM errors in the samples that are later than a time. */
+  long oomErrors(long sinceMillis) {
+    return after(sinceMillis).stream().mapToLong(sample -> sample.get(Column.OOM_ERRORS)).sum();
   }
 
   /** Writes the samples that are later than a time, by column. */

@@ -243,7 +243,7 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /** Whether writes are refused because the last save for a save point failed. */
-  boolean refusesWrites() {
+  public boolean refusesWrites() {
     return !stats.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
   }
 

@@ -56,10 +56,13 @@ class WarningsTest extends StoreServers {
 
   @Test
   void failedSave_lastsUntilOneWorks() throws IOException {
-    HydrionClient client = start("server").client();
+    HydrionClient client = start("server", "save 3600 1").client();
     var obstacle = Files.createDirectories(directory.resolve("server/dump.rdb/x"));
     run(client, "BGSAVE");
     awaitWarnings(client, "critical save-failed");
+    assertThat(run(client, "INFO.WARNINGS")).asString().contains("writes are refused");
+    run(client, "CONFIG SET stop-writes-on-bgsave-error no");
+    assertThat(run(client, "INFO.WARNINGS")).asString().doesNotContain("writes are refused");
     Files.delete(obstacle);
     Files.delete(requireNonNull(obstacle.getParent()));
     run(client, "BGSAVE SCHEDULE");

@@ -28,7 +28,8 @@ const LISTS = {
     title: 'Clients', needs: '+client|list', every: 3000, empty: 'No clients',
     load: async signal => (await call(['CLIENT', 'LIST'], {signal})).split('\n').filter(Boolean).map(line => fields(line.split(' '), '=')),
     columns: reload => [
-      text('Address', 'addr', 'mono'), text('Name', 'name'), text('User', 'user'), text('Library', 'lib-name'), text('Last command', 'cmd', 'mono'),
+      text('Address', 'addr', 'mono'), text('Name', 'name'), text('User', 'user'), text('Library', 'lib-name'),
+      {...text('Last command', 'cmd', 'mono'), cell: ({cmd}) => (cmd === 'NULL' ? '–' : preview(cmd))},
       figure('Database', row => +row.db, count), figure('Age', row => 1000 * row.age, duration),
       figure('Idle', row => 1000 * row.idle, duration), figure('Memory', row => +row['tot-mem'], size),
       stopButton('Close', row => `Close the connection of ${escaped(row.addr)}?`, row => ['CLIENT', 'KILL', 'ID', row.id], reload),

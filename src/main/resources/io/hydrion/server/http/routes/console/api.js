@@ -36,7 +36,11 @@ export async function request(path, {headers, ...options} = {}) {
   throw Object.assign(failure, {mayHaveRun: response.status >= 500});
 }
 
-function offline() {
+// Asking again would count as an error of the server each time. Only a restart changes it.
+let isStandalone = false;
+
+function offline(cause) {
+  isStandalone &&= cause.name === 'AbortError';
   throw Object.assign(new Failure('OFFLINE The server has not answered.'), {mayHaveRun: true});
 }
 
@@ -107,9 +111,10 @@ export const onNode = (node, command) => (node ? ['CLUSTER', 'CALL', utf8(node),
 /** The nodes and shards of the cluster, or null if this server is in none. */
 export async function members(signal) {
   try {
-    return await (await request('cluster/members', {signal})).json().catch(offline);
+    return isStandalone ? null : await (await request('cluster/members', {signal})).json().catch(offline);
   } catch (failure) {
     if (failure.message.includes('cluster support disabled')) {
+      isStandalone = true;
       return null;
     }
     throw failure;

@@ -79,12 +79,18 @@ function Nodes({cluster, onChange}) {
   const spare = cluster.members.map(({id}) => id).filter(id => !inShards.includes(id));
   const zonesOf = ids => new Set(ids.map(id => nodeOf(id).zone)).size;
   const isInOneZone = ({primary, replicas}) => replicas.length > 0 && zonesOf(inShards) > 1 && zonesOf([primary, ...replicas]) === 1;
+  const toleranceOf = ({primary, replicas, tolerance}) => { // a failover needs a majority
+    const voters = [primary, ...replicas].filter(id => cluster.voters.includes(id) && !nodeOf(id).failed);
+    return voters.length > cluster.quorumTolerance ? Math.min(tolerance, cluster.quorumTolerance) : tolerance;
+  };
+  const firstId = ({primary, replicas}) => [primary, ...replicas].sort()[0]; // which a failover does not change
+  const shards = cluster.shards.toSorted((a, b) => (firstId(a) < firstId(b) ? -1 : 1));
   const weakest = Math.min(...cluster.shards.map(({tolerance}) => tolerance ?? 0), cluster.quorumTolerance);
   return html`
     ${cluster.problems.map(problem => html`<${Notice} tone="warning" title=${problem} />`)}
     <div class="stats">
       <${Stat} label="State" value=${cluster.state === 'ok' ? 'Serving' : 'Down'} note="epoch ${cluster.epoch}" />
-      <${Stat} label="Nodes" value=${cluster.members.length} note="${!cluster.leader && 'at least '}${cluster.members.filter(({failed}) => failed).length} failed" />
+      <${Stat} label="Nodes" value=${cluster.members.length} note="${cluster.leader ? '' : 'at least '}${cluster.members.filter(({failed}) => failed).length} failed" />
       <${Stat} label="Shards" value=${cluster.shards.length} note=${counted(cluster.shards.reduce((sum, {slots}) => sum + slots, 0), 'slot')} />
       <${Stat} label="Voters" value=${cluster.voters.length} note=${cluster.leader ? `led by ${address(nodeOf(cluster.leader))}` : 'no leader'} />
       <${Stat} label="Failures it can take" value=${Math.max(0, weakest)} note="of any nodes" />
@@ -97,12 +103,12 @@ function Nodes({cluster, onChange}) {
           {title: 'Slots', kind: 'number', cell: ({slots}) => count(slots)},
         ]} />
       <//>`}
-    ${cluster.shards.map((shard, at) => html`
+    ${shards.map((shard, at) => html`
       <${Card} title="Shard ${at + 1}" tools=${html`
         <small>${counted(shard.slots, 'slot')}</small><${Meter} share=${shard.slots / SLOTS} />
         ${isInOneZone(shard) && html`<${Badge} tone="warning">all in one zone<//>`}
-        <${Badge} tone=${shard.tolerance > 0 ? 'good' : 'warning'}>
-          ${shard.tolerance > 0 ? `survives ${counted(shard.tolerance, 'failure')}` : 'no replica can take over'}
+        <${Badge} tone=${toleranceOf(shard) > 0 ? 'good' : 'warning'}>
+          ${toleranceOf(shard) > 0 ? `survives ${counted(toleranceOf(shard), 'failure')}` : shard.tolerance > 0 ? 'no voter may fail' : 'no replica can take over'}
         <//>`}>
         ${table([shard.primary, ...shard.replicas], shard)}
       <//>`)}

@@ -10,6 +10,12 @@ const HISTORY_MAX = 100;
 const LINES_MAX = 2000;
 const SUGGESTIONS_MAX = 8;
 
+/** Commands whose replies are text in lines. Other replies may be data, and are shown byte by byte. */
+const REPORTS = ['INFO', 'CLIENT', 'CLUSTER', 'DEBUG', 'LATENCY', 'LOLWUT', 'MEMORY', 'TABLE.EXPLAIN'];
+
+/** A word after which a line may have a password, and the rest of that line. */
+const SECRET = /((?:^|\s)["']?(?:auth2?|setuser|requirepass|masterauth|\S+-pass|cluster-secret)["']?[ \t]).+/gi;
+
 const WORD = /"((?:\\.|[^"\\])*)"(?=[ \t]|$)|'((?:\\'|[^'])*)'(?=[ \t]|$)|[^ \t]+/g;
 const ESCAPES = {n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07'};
 
@@ -31,6 +37,20 @@ function checkComplete(commands) {
   const open = commands.findLast(command => isNamed(command, ['MULTI', 'WATCH', 'EXEC', 'DISCARD', 'UNWATCH']));
   if (isNamed(open, ['MULTI', 'WATCH']) || isNamed(commands.at(-1), ['AUTH', 'HELLO', 'READONLY', 'ASKING'])) {
     throw new Failure('ERR Nothing was run: this would not hold for the next run. Put all its commands into one, with Shift Enter.');
+  }
+  if (commands.some(command => isNamed(command, ['QUIT']) || (isNamed(command, ['HELLO']) && command[1] === '3'))) {
+    throw new Failure('ERR Nothing was run: the console cannot read replies after QUIT or HELLO 3.');
+  }
+}
+
+/** Tries each SELECT first, unless the run may make it possible: after one that fails, the rest would run in the wrong store. */
+async function checkStores(commands, options) {
+  const end = commands.findIndex(command => isNamed(command, ['STORE.CREATE', 'AUTH', 'HELLO']));
+  const selections = commands.slice(0, end).filter(command => isNamed(command, ['SELECT'])); // nothing follows the last
+  for (const selection of selections) {
+    await call(selection, options).catch(error => {
+      throw new Failure(`ERR Nothing was run: ${preview(selection.join(' '))} fails with ${error.message}`);
+    });
   }
 }
 
@@ -63,7 +83,7 @@ function complete(docs, line) {
   return {help, suggestions: suggestions.slice(0, SUGGESTIONS_MAX)};
 }
 
-function* lines(reply) {
+function* lines(reply, isReport) {
   if (Array.isArray(reply) && reply.length > 0) {
     for (const [at, element] of reply.entries()) {
       let label = `${at + 1}) `.padStart(`${reply.length}) `.length);
@@ -73,16 +93,16 @@ function* lines(reply) {
       }
     }
   } else if (typeof reply === 'string') {
-    const text = reply.length < 100_000 && reply.includes('\n') ? plainText(reply.replaceAll('\r\n', '\n')) : null;
+    const text = isReport && reply.length < 100_000 && reply.includes('\n') ? plainText(reply.replaceAll('\r\n', '\n')) : null;
     yield* text?.split('\n') ?? [`"${preview(reply, 10_000).replaceAll('"', '\\"')}"`];
   } else {
     yield reply === null ? '(nil)' : reply instanceof Failure ? `(error) ${reply.message}` : Array.isArray(reply) ? '(empty array)' : `(integer) ${reply}`;
   }
 }
 
-function printed(reply) {
+function printed(reply, command) {
   const shown = [];
-  for (const line of lines(reply)) {
+  for (const line of lines(reply, isNamed(command, REPORTS))) {
     if (shown.push(line) === LINES_MAX) {
       shown.push(`… (only ${count(LINES_MAX)} lines are shown)`);
       break;
@@ -112,10 +132,11 @@ export function Commands({store}) {
     setRunning(abort);
     setInput('');
     setBack(0);
-    let replies;
+    let commands, replies;
     try {
-      const commands = input.split('\n').map(words).filter(command => command.length > 0);
+      commands = input.split('\n').map(words).filter(command => command.length > 0);
       checkComplete(commands);
+      await checkStores(commands, {store, signal: abort.signal});
       replies = await pipeline(commands, {store, signal: abort.signal});
       const selection = commands.findLast((command, at) => isNamed(command, ['SELECT']) && !(replies[at] instanceof Failure));
       if (selection) {
@@ -124,7 +145,9 @@ export function Commands({store}) {
     } catch (error) {
       replies = [abort.signal.aborted ? new Failure('Stopped waiting. The command may have run.') : error];
     }
-    setHistory(last => [...last, {store, input, outputs: replies.map(printed)}].slice(-HISTORY_MAX));
+    const shown = input.replace(SECRET, '$1(hidden)');
+    const outputs = replies.map((reply, at) => printed(reply, commands?.[at]));
+    setHistory(last => [...last, {store, shown, input: shown === input ? input : '', outputs}].slice(-HISTORY_MAX));
     setRunning(null);
   };
   const submit = () => {
@@ -154,9 +177,9 @@ export function Commands({store}) {
       <div class="log" ref=${log} role="log" tabindex="0">
         ${history.length === 0 && html`
           <${Empty} title="Type a command">Each run has a connection of its own. Put MULTI … EXEC on several lines of one run.<//>`}
-        ${history.map(({store, input, outputs}) => html`
+        ${history.map(({store, shown, outputs}) => html`
           <div>
-            <pre class="input"><small>${store || 'default'} ›</small> ${input}</pre>
+            <pre class="input"><small>${store || 'default'} ›</small> ${shown}</pre>
             ${outputs.map(({text, isError}) => html`<pre class=${isError ? 'error' : ''}>${text}</pre>`)}
           </div>`)}
       </div>

@@ -1,7 +1,10 @@
 // Modal dialogs: forms, and the confirmation of what cannot be undone.
 import {escaped, plainText, unescaped, utf8} from './bytes.js';
-import {useLayoutEffect, useRef, useState} from './hooks.js';
-import {html, Problem} from './ui.js';
+import {size} from './format.js';
+import {useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {html, Loaded, Problem} from './ui.js';
+
+const SHOWN_BYTES = 256 << 10;
 
 /** Shows an element that contains a Dialog; null closes it. */
 export let showDialog;
@@ -12,7 +15,7 @@ export function DialogHost() {
   return element;
 }
 
-/** Stays open, and shows the error, if the action throws. */
+/** Stays open, and shows the error, if the action throws. Without an action, it can only be closed. */
 export function Dialog({title, confirm, isDanger, isReady = true, action, children}) {
   const dialog = useRef();
   const [{isBusy, error}, setState] = useState({});
@@ -35,8 +38,8 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
         ${error && html`<${Problem} error=${error} />`}
         ${(error?.mayHaveRun || error?.code === 'UNCONFIRMED') && html`<p>The change may have been made all the same. Look before you repeat it.</p>`}
         <div class="tools">
-          <button type="button" onClick=${() => dialog.current.close()}>Cancel</button>
-          <button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>
+          <button type="button" onClick=${() => dialog.current.close()}>${action ? 'Cancel' : 'Close'}</button>
+          ${action && html`<button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>`}
         </div>
       </form>
     </dialog>`;
@@ -76,5 +79,18 @@ export function Form({text, fields = [], action, children, ...rest}) {
         <${BytesField} key=${field.label} ...${field} value=${values[at]} onChange=${value => setEdits(last => ({...last, [field.label]: value}))} />`)}
     <//>`;
 }
+
+function Viewer({title, load}) {
+  return html`
+    <${Dialog} title=${title}>
+      <${Loaded} from=${useLoad(load, [])}>${bytes => html`
+        <pre tabindex="0">${plainText(bytes.slice(0, SHOWN_BYTES)) ?? escaped(bytes.slice(0, SHOWN_BYTES))}</pre>
+        ${bytes.length > SHOWN_BYTES && html`<p>The first ${size(SHOWN_BYTES)} of ${size(bytes.length)}. hydrion cli shows the rest.</p>`}`}
+      <//>
+    <//>`;
+}
+
+/** For a cell that is cut off. It shows the bytes that load({signal}) returns. */
+export const ShowAll = props => html` <button class="link" onClick=${() => showDialog(html`<${Viewer} ...${props} />`)}>Show all</button>`;
 
 export const ask = options => showDialog(html`<${Form} ...${options} />`);

@@ -1,6 +1,7 @@
 // The streams of the event store, and their events as they come.
 import {call, Failure, members, request, toMap} from './api.js';
 import {decode, escaped, preview, unescaped, utf8} from './bytes.js';
+import {ShowAll} from './dialog.js';
 import {clock, count, counted, dateTime, duration} from './format.js';
 import {go, linkWith, pause, useLoad, useState} from './hooks.js';
 import {Badge, Card, Empty, Facts, html, Loaded, Page, Table} from './ui.js';
@@ -10,7 +11,12 @@ const DATA_SHOWN = 300;
 const TEXT_PER_SECOND = 256 << 10;
 
 const isEvent = event => event.time > 0 && !event.deleted && !event.truncated;
-const cut = event => ({...event, data: preview(event.data, DATA_SHOWN)});
+const cut = event => ({...event, data: preview(event.data, DATA_SHOWN), isCut: event.data.length > DATA_SHOWN});
+
+async function readData({stream, version}, options) {
+  const [event] = (await call(['EVENT.READ', stream, 'FROM', version, 'COUNT', 1], options)).map(toMap);
+  return event?.version === version ? event.data : Promise.reject(new Failure('ERR This event has been removed.'));
+}
 
 async function readBack(stream, from, amount, signal) {
   const command = stream === undefined ? ['EVENT.READALL'] : ['EVENT.READ', stream];
@@ -107,7 +113,7 @@ function Feed({stream}) {
           ...(stream === undefined ? [{title: 'Stream', kind: 'mono tight', cell: event => html`<a href=${linkWith({stream: escaped(event.stream)})}>${preview(event.stream, 30)}</a>`}] : []),
           {title: 'Version', kind: 'number tight', cell: ({version}) => count(version)},
           {title: 'Type', kind: 'tight', cell: ({type}) => type && html`<${Badge}>${preview(type, 30)}<//>`},
-          {title: 'Data', kind: 'mono', cell: ({data}) => data},
+          {title: 'Data', kind: 'mono', cell: event => html`${event.data}${event.isCut && html`<${ShowAll} title="Data" load=${options => readData(event, options)} />`}`},
         ]} />`}
       <//>
     <//>`;

@@ -20,7 +20,7 @@ export async function pause(millis, signal) {
 
 /**
  * Calls load({signal, previous, publish}) when the inputs change, and every so many milliseconds.
- * A denial ends the polling, which would fill the log of denials.
+ * Only a denial or too large a reply ends the polling: it would fill the log of denials, or the network.
  */
 export function useLoad(load, inputs, every) {
   const id = JSON.stringify(inputs);
@@ -39,7 +39,7 @@ export function useLoad(load, inputs, every) {
           wait = every;
         } catch (error) {
           signal.throwIfAborted();
-          wait = isTransient(error) ? RETRY_MILLIS : undefined;
+          wait = isTransient(error) ? RETRY_MILLIS : ['NOPERM', 'TOOLARGE'].includes(error.code) ? undefined : every;
           setState({id, data: wait && previous, error});
         }
       }

@@ -165,7 +165,7 @@ export function Keys({route}) {
               <${Select} label="Grouping" value=${delimiter} options=${DELIMITERS} onChange=${delimiter => go({delimiter})} />
               <${IconButton} icon="reload" label="Count again" onClick=${onChange} />
             </div>
-            <div class="tree" onKeyDown=${moveFocus}><${Level} prefix="" tree=${tree} /></div>
+            <div class="tree keys" onKeyDown=${moveFocus}><${Level} prefix="" tree=${tree} /></div>
           <//>
           ${selected === undefined
             ? html`<${Card}><${Empty} title="No key is open">Choose one to see and edit its value.<//><//>`

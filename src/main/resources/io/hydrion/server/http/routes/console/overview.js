@@ -60,7 +60,7 @@ function Figures({history, minutes}) {
       <${Stat} label="Operations" value="${rateNow('commands')}/s" note="${count(now.clients)} connected" />
       <${Stat} label="Hit rate" value=${percent(now.hits / (now.hits + now.misses))} note="${rateNow('misses')} misses/s" />
       <${Stat} label="Latency, p99" value=${nanos(now.p99_ns)} note="median ${nanos(now.p50_ns)}" />
-      <${Stat} label="Memory" value=${size(used)} note=${now.memory_limit > 0 && `${percent(used / now.memory_limit)} of ${size(now.memory_limit)}`} />
+      <${Stat} label="Memory" value=${size(used)} note=${now.memory_limit > 0 && `${percent(now.memory_charged / now.memory_limit)} of ${size(now.memory_limit)}`} />
       <${Stat} label="Keys" value=${compact(now.keys)} note="${rateNow('evicted')} evicted/s" />
     </div>
     <div class="grid">

@@ -132,7 +132,11 @@ export function Sql({store, table}) {
         setState({result: {reply, keys, statement, store, millis: performance.now() - began}});
       }
     } catch (error) {
-      setState(abort.signal.aborted ? {} : {error});
+      if (abort.signal.aborted) {
+        setState({error: isChange && new Failure('ERR Stopped waiting. The statement may have run.')});
+      } else {
+        setState({error: error.message === 'ERR no such key' ? new Failure(`ERR This store has no table ${keys.map(escaped).join(', or none named ')}.`) : error});
+      }
     }
   };
   const choose = name => {

@@ -110,15 +110,16 @@ function Details({store, onChange}) {
 export function Stores({route: {store: chosen, node}}) {
   const stores = useLoad(async ({signal}) => {
     const names = pairs(await call(['STORE.LIST'], {signal})).map(([name]) => name);
-    const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
+    // The totals come first, or what the stores count meanwhile would seem to be of database 0.
     const [info] = await pipeline([onNode(node, ['INFO', 'stats', 'memory'])], {signal});
+    const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
     return list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, infoFields(orElse(info, ''))) : store));
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
   return html`
     <${Page} title="Stores" about="Is it the right size?" tools=${html`<${NodePicker} node=${node} />`}>
       <${Loaded} from=${stores} needs="+store.list +store.info">${list => {
-        const shown = list.find(({name}) => name === chosen) ?? list.find(({maxmemory}) => maxmemory) ?? list[0];
+        const shown = list.find(({name}) => name === chosen) ?? list.find(store => store.estimated_hit_ratio_1x) ?? list.find(({maxmemory}) => maxmemory) ?? list[0];
         return html`
           <${Card}>
             <${Table} rows=${list} max=${1000} columns=${[

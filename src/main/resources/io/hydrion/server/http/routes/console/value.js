@@ -1,13 +1,14 @@
 // One key: its facts, and its value in pages.
 import {all, call, Failure, orElse, pipeline} from './api.js';
 import {escaped, plainText, preview} from './bytes.js';
-import {ask} from './dialog.js';
+import {ask, ShowAll} from './dialog.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
 import {change, changeIf, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
 const PAGE_ROWS = 100;
+const CELL_BYTES = 500;
 const PAGE_BYTES = 256 << 10; // also the most that can be edited
 
 /** The cursors that have led to the page, and the buttons that change them. */
@@ -81,7 +82,8 @@ function Collection({store, name, type, version, onChange}) {
       ${commands.edit && row.at(-1).length <= PAGE_BYTES && html`<${IconButton} icon="edit" label="Edit" onClick=${() => edit(row)} />`}
       <${IconButton} icon="trash" label="Remove" onClick=${() => remove(row)} />`,
   };
-  const column = (title, at) => ({title: escaped(title), kind: 'mono', cell: row => (row[at] === null ? html`<i>NULL</i>` : preview(row[at], 500))});
+  const column = (title, at) => ({title: escaped(title), kind: 'mono', cell: row => (row[at] === null ? html`<i>NULL</i>` : html`
+    ${preview(row[at], CELL_BYTES)}${row[at].length > CELL_BYTES && html`<${ShowAll} title=${escaped(title)} load=${() => row[at]} />`}`)});
   return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, columns = commands.columns}) => html`
     <div class="toolbar">
       <span class="wide">${commands.noun ? counted(length, commands.noun) : counted(columns.length, 'column')}</span>
@@ -125,7 +127,12 @@ export function Value({store, name, onChange}) {
   };
   const rename = () => ask({
     title: 'Rename the key', confirm: 'Rename', fields: [{label: 'Name', value: name}],
-    action: other => change(['RENAMENX', name, other], store).then(() => leaveFor(escaped(other))),
+    action: async other => {
+      if (!(await call(['RENAMENX', name, other], {store}))) {
+        throw new Failure('ERR A key with this name exists.');
+      }
+      leaveFor(escaped(other));
+    },
   });
   const remove = () => ask({
     title: 'Delete this key?', text: html`<code>${preview(name)}</code>`, confirm: 'Delete', isDanger: true,
