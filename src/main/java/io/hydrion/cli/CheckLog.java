@@ -397,9 +397,6 @@ public final class CheckLog extends Tool {
         keys++;
         return super.beginKey(database, key, expireAt, idleSeconds, frequency);
       }
-
-      @Override
-      public void moduleValue(String module) {}
     }
   }
 }

@@ -237,8 +237,12 @@ public final class CheckRdb extends Tool {
     }
 
     @Override
-    public void moduleValue(String module) {
-      more("Key '" + key + "' has a value of module " + module + ", which is not supported");
+    public boolean takesModuleValue(String module, int version) {
+      boolean isKnown = ObjectTypes.ALL.objectType(module, version) != null;
+      if (!isKnown) {
+        more("Key '" + key + "' has a value of module " + module + ", which is not supported");
+      }
+      return isKnown;
     }
 
     @Override

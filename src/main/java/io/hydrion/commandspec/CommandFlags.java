@@ -8,6 +8,10 @@ public final class CommandFlags {
   public static final int WRITE = 1;
   public static final int READONLY = 1 << 1;
   public static final int DENYOOM = 1 << 2;
+
+  /** In Redis, the command belongs to a module. */
+  public static final int MODULE = 1 << 3;
+
   public static final int ADMIN = 1 << 4;
   public static final int PUBSUB = 1 << 5;
   public static final int NOSCRIPT = 1 << 6;

@@ -152,7 +152,13 @@ public final class CommandSpec {
           "dangerous",
           "connection",
           "transaction",
-          "scripting");
+          "scripting",
+          "json",
+          "bloom",
+          "cuckoo",
+          "cms",
+          "topk",
+          "tdigest");
 
   private void validate() {
     check(arity != 0, "arity 0");

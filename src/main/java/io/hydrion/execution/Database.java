@@ -443,6 +443,26 @@ public final class Database implements AggregateValue.Owner {
     signalStored(entry, old);
   }
 
+  /**
+   * The object at a key that has just been looked up; null when there is none.
+   *
+   * @throws CommandError WRONGTYPE
+   */
+  public <T extends ObjectValue> @Nullable T object(Entry entry, Class<T> type) {
+    require(entry, ValueType.OBJECT);
+    ObjectValue value = entry.exists() ? partition(entry).object(entry) : null;
+    if (value != null && !type.isInstance(value)) {
+      throw new CommandError(Errors.WRONG_TYPE);
+    }
+    return type.cast(value);
+  }
+
+  /** Counts the new size of an object that a write command has changed in place, and signals it. */
+  public void changedObject(Entry entry) {
+    partition(entry).recountObject(entry);
+    changedValue(entry);
+  }
+
   /** Returns the access bits for a key that gets a new value. */
   private int beforeStore(Entry entry) {
     wakeStreamReaders(entry);

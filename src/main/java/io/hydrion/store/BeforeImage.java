@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.ArenaImage;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +38,15 @@ public final class BeforeImage {
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
     int bytes = entry.recordBytes();
     byte[] record = BufferPool.tryTake(bytes);
-    return record == null ? null : new BeforeImage(database, partition, entry, bytes, record);
+    if (record == null) {
+      return null;
+    }
+    try {
+      return new BeforeImage(database, partition, entry, bytes, record);
+    } catch (StoreFullException noRoomForTheObject) {
+      byte[] unused = BufferPool.release(record);
+      return null;
+    }
   }
 
   /**

@@ -41,6 +41,16 @@ final class ObjectTable {
     return slots.get(handle).value;
   }
 
+  /** Charges for the size that an object has now. */
+  void recount(int handle) {
+    Slot slot = slots.get(handle);
+    long now = SLOT_BYTES + slot.value.bytes();
+    if (now != slot.bytes) {
+      slots.put(handle, new Slot(slot.value, now));
+      charge(now - slot.bytes);
+    }
+  }
+
   /** Removes an object without freeing it. */
   ObjectValue remove(int handle) {
     Slot slot = slots.remove(handle);

@@ -269,6 +269,11 @@ public final class Partition {
     Bytes.putInt(entry.chunk, entry.valueOffset, objects.add(value));
   }
 
+  /** Counts the new size of an object that has changed in place. */
+  public void recountObject(Entry entry) {
+    objects.recount(entry.handle());
+  }
+
   private void takeObject(Entry entry) {
     objects.remove(entry.handle());
     Bytes.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);

@@ -2,11 +2,11 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -41,7 +41,7 @@ class ObjectTableTest extends ModelTest {
     }
 
     @Override
-    public void save(OutputStream out) {}
+    public void save(ModuleOutput out) {}
 
     @Override
     public ObjectValue copy() {

@@ -8,6 +8,7 @@ import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.cluster.Cluster;
+import io.hydrion.command.ModuleList;
 import io.hydrion.command.key.GenericCommands;
 import io.hydrion.event.service.EventService;
 import io.hydrion.execution.Authorization;
@@ -267,7 +268,7 @@ public final class ConnectionCommands {
     out.bulk("role");
     out.bulk(replication.link() == null ? "master" : "replica");
     out.bulk("modules");
-    out.array(0);
+    ModuleList.write(context.keyspace(), out);
   }
 
   private static void ping(Request request, RespWriter out) {

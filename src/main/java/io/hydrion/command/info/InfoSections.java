@@ -52,6 +52,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.object.RedisModule;
 import io.hydrion.table.gpu.GpuStatus;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.ProcessStats;
@@ -181,7 +182,7 @@ public final class InfoSections {
           new ReplicationReport(context, sources.replication(), sources.persistence().loading())
               .info(out);
       case CPU -> cpu();
-      case MODULES -> {}
+      case MODULES -> context.keyspace().types().modules().forEach(this::module);
       case COMMANDSTATS -> commandStats();
       case ERRORSTATS -> context.telemetry().errors().byCode().forEach(this::errorStats);
       case LATENCYSTATS -> latencyStats();
@@ -630,6 +631,11 @@ public final class InfoSections {
     out.put(Metric.USED_CPU_USER_CHILDREN, "0.000000");
     out.put(Metric.USED_CPU_SYS_MAIN_THREAD, decimals("%.6f", io.system()));
     out.put(Metric.USED_CPU_USER_MAIN_THREAD, decimals("%.6f", io.user()));
+  }
+
+  private void module(RedisModule module) {
+    String rest = ",api=1,filters=0,usedby=[],using=[],options=[]";
+    out.field("module", "name=" + module.name() + ",ver=" + module.version() + rest);
   }
 
   private void errorStats(String code, Number count) {

@@ -264,7 +264,13 @@ public final class CommandCommands {
   private static @Nullable Predicate<CommandSpec> filter(Request request) {
     byte[] wanted = Bytes.of(request.text(4).toLowerCase(Locale.ROOT));
     if (request.is(3, "module")) {
-      return command -> false;
+      String name = request.text(4);
+      List<String> categories =
+          request.keyspace().types().modules().stream()
+              .filter(module -> module.name().equals(name))
+              .flatMap(module -> module.categories().stream())
+              .toList();
+      return command -> command.categories().stream().anyMatch(categories::contains);
     } else if (request.is(3, "aclcat")) {
       String category = request.text(4).toLowerCase(Locale.ROOT);
       return command -> command.categories().contains(category);

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.ModuleList;
 import io.hydrion.command.key.GenericCommands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
@@ -85,8 +86,8 @@ public final class ServerCommands {
         .sub("LIST", 2, "4.0.0", ADMIN | NOSCRIPT, "")
         .tips("nondeterministic_output_order")
         .complexity("O(1)")
-        .summary("Lists loaded modules, of which there are none.")
-        .run((request, out) -> out.array(0));
+        .summary("Lists the modules of Redis that are built in.")
+        .run((request, out) -> ModuleList.write(request.keyspace(), out));
     return command;
   }
 

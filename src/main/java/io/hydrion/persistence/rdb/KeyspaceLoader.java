@@ -20,12 +20,12 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.Copies;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -275,9 +275,17 @@ public final class KeyspaceLoader
   }
 
   @Override
-  public void object(String module, InputStream saved) {
+  public boolean takesModuleValue(String module, int version) {
+    if (keyspace.types().objectType(module, version) == null) {
+      throw new RdbFormatException("no matching module type '" + module + "'");
+    }
+    return true;
+  }
+
+  @Override
+  public void object(ModuleInput saved) {
     ObjectValue object =
-        ValueBuilder.load(keyspace.types(), module, saved, Long.MAX_VALUE); // without the lock
+        ValueBuilder.load(keyspace.types(), saved, Long.MAX_VALUE); // without the lock
     ValueBuilder unused = value();
     requireNonNull(partition).storeObject(current, object, expireAt, access);
   }

@@ -5,7 +5,6 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
-import io.hydrion.store.object.ObjectType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
@@ -250,7 +249,7 @@ public final class RdbFileReader {
     state = "read-key-metadata";
     for (long classes = in.length(); classes > 0; classes--) {
       in.int32();
-      RdbModules.skip(in, text);
+      RdbModules.skip(in);
     }
   }
 
@@ -316,24 +315,21 @@ public final class RdbFileReader {
     if (opcode != RdbModules.UNSIGNED) {
       throw new RdbFormatException("bad when_opcode");
     }
-    RdbModules.skip(in, text);
+    RdbModules.skip(in);
     sink.moduleAux(module);
   }
 
-  /** Returns false for the value of a foreign module, which is skipped. */
+  /** Returns false for a value that the sink does not take. */
   private boolean readModuleValue(int kind, RdbFileSink sink, ValueSink value) {
-    String module = RdbModules.name(in.length());
-    if (kind == RdbType.MODULE_2 && module.startsWith(ObjectType.MODULE_PREFIX)) {
-      RdbModules.read(in, module, value);
-      return true;
-    }
-    sink.moduleValue(module);
+    long id = in.length();
+    String module = RdbModules.name(id);
     if (kind == RdbType.MODULE) {
       throw new RdbFormatException(
           "a value of module '" + module + "' in a form that only the module can read");
     }
-    RdbModules.skip(in, text);
-    return false;
+    boolean isTaken = sink.takesModuleValue(module, RdbModules.version(id));
+    RdbModules.read(in, id, isTaken ? value : IgnoredValue.INSTANCE);
+    return isTaken;
   }
 
   private void readSum() {

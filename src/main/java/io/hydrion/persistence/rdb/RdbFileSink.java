@@ -41,15 +41,16 @@ public interface RdbFileSink {
   /** The number of keys in a database, and of those with an expiry: a hint. */
   default void sizes(int database, long keys, long expiring) {}
 
-  /** A module's data outside of keys, which is skipped, since modules are not supported. */
+  /** A module's data outside of keys, which is skipped. */
   default void moduleAux(String module) {}
 
   /**
-   * The last key has a value of a module's type; if this returns, {@link #dropKey} skips the key.
+   * The last key has a value of a module's type, in this encoding version.
+   *
+   * @return false to skip it; {@link #dropKey} follows
    */
-  default void moduleValue(String module) {
-    throw new RdbFormatException(
-        "The RDB file contains module data I can't load: no matching module type '" + module + "'");
+  default boolean takesModuleValue(String module, int version) {
+    return true;
   }
 
   /** Reports progress: how many bytes of the file have been fetched. */

@@ -4,16 +4,16 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
-import java.io.BufferedOutputStream;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.store.object.ModuleOutput;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 
-/**
- * Module data in RDB files. That of our object values is a series of strings; other data is
- * skipped.
- */
+/** Module data in RDB files: an ID, then numbers and strings, each after a marker of its kind. */
 final class RdbModules {
   /** The marker of an unsigned number. */
   static final int UNSIGNED = 2;
@@ -29,93 +29,201 @@ final class RdbModules {
   private static final int NAME_LENGTH = 9;
   private static final int VERSION_BITS = 10;
 
-  private static final int CHUNK_BYTES = 64 * 1024;
+  /** A string up to this length is gathered, so that it can be compressed. */
+  private static final int GATHERED_MAX = 128 * 1024;
 
   private RdbModules() {}
 
-  /** Writes the bytes of an object. */
-  interface Content {
-    void writeTo(OutputStream out) throws IOException;
+  /** Writes the items of an object. */
+  interface Items {
+    void writeTo(ModuleOutput out) throws IOException;
   }
 
   /** Writes a module value after its RDB type. */
-  static void write(RdbOutput out, String module, Content content) {
+  static void write(RdbOutput out, String module, int version, Items items) {
     long id = 0;
     for (int i = 0; i < NAME_LENGTH; i++) {
       id = id << 6 | LETTERS.indexOf(module.charAt(i));
     }
-    out.length(id << VERSION_BITS);
-    OutputStream strings =
-        new OutputStream() {
-          @Override
-          public void write(int b) {
-            write(new byte[] {(byte) b}, 0, 1);
-          }
-
-          @Override
-          public void write(byte[] a, int off, int len) {
-            for (int at = 0; at < len; at += CHUNK_BYTES) {
-              out.length(STRING);
-              out.string(a, off + at, Math.min(CHUNK_BYTES, len - at));
-            }
-          }
-        };
-    try (OutputStream buffered = new BufferedOutputStream(strings)) {
-      content.writeTo(buffered);
+    out.length(id << VERSION_BITS | version);
+    try {
+      items.writeTo(new Output(out));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     out.length(END);
   }
 
-  /** Passes one of our module values, whose ID has been read, to a sink. */
-  static void read(RdbInput in, String module, ValueSink sink) {
-    Strings strings = new Strings(in);
-    sink.object(module, strings);
-    while (strings.next()) {} // what the sink has not wanted
+  private record Output(RdbOutput out) implements ModuleOutput {
+    @Override
+    public void unsigned(long number) {
+      out.length(UNSIGNED);
+      out.length(number);
+    }
+
+    @Override
+    public void real(double number) {
+      out.length(DOUBLE);
+      out.binaryDouble(number);
+    }
+
+    @Override
+    public void string(byte[] a, int off, int len) {
+      out.length(STRING);
+      out.string(a, off, len);
+    }
+
+    @Override
+    public void string(long length, Content content) throws IOException {
+      if (length <= GATHERED_MAX && out.compresses()) {
+        ByteArrayOutputStream gathered = new ByteArrayOutputStream((int) length);
+        content.writeTo(gathered);
+        requireLength(gathered.size(), length);
+        string(gathered.toByteArray(), 0, gathered.size());
+        return;
+      }
+      out.length(STRING);
+      out.length(length);
+      out.expect(length);
+      long from = out.position();
+      content.writeTo(
+          new OutputStream() {
+            @Override
+            public void write(int b) {
+              out.u8(b);
+            }
+
+            @Override
+            public void write(byte[] a, int off, int len) {
+              out.bytes(a, off, len);
+            }
+          });
+      requireLength(out.position() - from, length);
+    }
+
+    private static void requireLength(long written, long announced) {
+      if (written != announced) {
+        throw new IllegalStateException(written + " bytes in a string of " + announced);
+      }
+    }
   }
 
-  /** The concatenated strings of a module value. */
-  private static final class Strings extends InputStream {
-    private final RdbInput in;
-    private final RdbString chunk = new RdbString();
-    private int left;
-    private boolean isAtEnd;
+  /** Passes a module value, whose ID has been read, to a sink. */
+  static void read(RdbInput in, long id, ValueSink sink) {
+    Input items = new Input(in, id);
+    sink.object(items);
+    skip(in, items.peek()); // what the sink has not wanted
+  }
 
-    Strings(RdbInput in) {
+  private static final class Input implements ModuleInput {
+    private final RdbInput in;
+    private final long id;
+    private final RdbString text = new RdbString();
+    private long mark;
+    private boolean hasMark;
+
+    /** What {@link #chunks} has not given of its last string. */
+    private ByteBuffer chunk = ByteBuffer.allocate(0);
+
+    Input(RdbInput in, long id) {
       this.in = in;
+      this.id = id;
     }
 
-    boolean next() {
-      long mark = isAtEnd ? END : in.length();
-      isAtEnd = mark == END;
-      if (mark == STRING) {
-        in.string(chunk);
-        left = chunk.length();
-      } else if (!isAtEnd) {
+    /** The kind of the next item. */
+    long peek() {
+      if (!hasMark) {
+        mark = in.length();
+        hasMark = true;
+      }
+      return mark == SIGNED ? UNSIGNED : mark;
+    }
+
+    private RdbInput next(int kind) {
+      if (peek() != kind) {
         throw new RdbFormatException("unexpected kind " + mark + " of data of a module");
       }
-      return !isAtEnd;
+      hasMark = false;
+      return in;
     }
 
     @Override
-    public int read() {
-      byte[] one = new byte[1];
-      return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    public String moduleName() {
+      return name(id);
     }
 
     @Override
-    public int read(byte[] into, int off, int len) {
-      while (left == 0 && len > 0) {
-        if (!next()) {
-          return -1;
+    public int version() {
+      return RdbModules.version(id);
+    }
+
+    @Override
+    public long unsigned() {
+      return next(UNSIGNED).length();
+    }
+
+    @Override
+    public double real() {
+      return next(DOUBLE).binaryDouble();
+    }
+
+    @Override
+    public ByteBuffer string() {
+      next(STRING).string(text);
+      return ByteBuffer.wrap(text.bytes(), text.offset(), text.length());
+    }
+
+    @Override
+    public void string(Destination to) throws IOException {
+      next(STRING).transferString(to);
+    }
+
+    @Override
+    public boolean isAtEnd() {
+      return !chunk.hasRemaining() && peek() == END;
+    }
+
+    @Override
+    public InputStream chunks() {
+      return new InputStream() {
+        @Override
+        public int read() {
+          byte[] one = new byte[1];
+          return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+        }
+
+        @Override
+        public int read(byte[] into, int off, int len) {
+          while (!chunk.hasRemaining() && len > 0) {
+            if (isAtEnd()) {
+              return -1;
+            }
+            chunk = string();
+          }
+          int n = Math.min(chunk.remaining(), len);
+          chunk.get(into, off, n);
+          return n;
+        }
+      };
+    }
+
+    @Override
+    public void transferTo(ModuleOutput out) throws IOException {
+      while (!isAtEnd()) {
+        if (peek() == UNSIGNED) {
+          out.unsigned(unsigned());
+        } else if (peek() == DOUBLE) {
+          out.real(real());
+        } else {
+          next(STRING).string(text);
+          out.string(text.bytes(), text.offset(), text.length());
         }
       }
-      int n = Math.min(left, len);
-      System.arraycopy(chunk.bytes(), chunk.offset() + chunk.length() - left, into, off, n);
-      left -= n;
-      return n;
     }
+  }
+
+  static int version(long id) {
+    return (int) id & (1 << VERSION_BITS) - 1;
   }
 
   /** The name in a type ID: nine letters of six bits, then the encoding version. */
@@ -130,19 +238,24 @@ final class RdbModules {
   }
 
   /** Skips marked numbers and strings, up to the end marker. */
-  static void skip(RdbInput in, RdbString s) {
-    while (true) {
-      long mark = in.length();
-      if (mark == END) {
-        return;
-      } else if (mark == SIGNED || mark == UNSIGNED) {
+  static void skip(RdbInput in) {
+    skip(in, in.length());
+  }
+
+  private static void skip(RdbInput in, long firstMark) {
+    for (long mark = firstMark; mark != END; mark = in.length()) {
+      if (mark == SIGNED || mark == UNSIGNED) {
         in.length();
       } else if (mark == FLOAT) {
         in.skip(4);
       } else if (mark == DOUBLE) {
         in.skip(8);
       } else if (mark == STRING) {
-        in.string(s);
+        try {
+          in.transferString(length -> OutputStream.nullOutputStream());
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
+        }
       } else {
         throw new RdbFormatException("unknown kind " + mark + " of data of a module");
       }

@@ -114,7 +114,7 @@ public final class RdbReader {
       }
       case RdbType.ARRAY -> array() > 0;
       case RdbType.MODULE_2 -> {
-        RdbModules.read(in, RdbModules.name(in.length()), sink);
+        RdbModules.read(in, in.length(), sink);
         yield true;
       }
       default -> {

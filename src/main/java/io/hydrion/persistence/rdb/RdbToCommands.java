@@ -6,12 +6,12 @@ import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.DoubleText;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
@@ -185,10 +185,10 @@ public final class RdbToCommands {
     }
 
     @Override
-    public void object(String module, InputStream saved) {
+    public void object(ModuleInput saved) {
       RdbOutput payload = new RdbOutput(false);
       payload.u8(RdbType.MODULE_2);
-      RdbModules.write(payload, module, saved::transferTo);
+      RdbModules.write(payload, saved.moduleName(), saved.version(), saved::transferTo);
       RdbWriter.endPayload(payload, RdbWriter.VERSION);
       restore(payload);
     }

@@ -107,7 +107,7 @@ public final class RdbWriter {
       case OBJECT -> {
         begin(RdbType.MODULE_2);
         ObjectValue object = (ObjectValue) value;
-        RdbModules.write(out, object.type().moduleName(), object::save);
+        RdbModules.write(out, object.type().moduleName(), object.type().version(), object::save);
       }
       case STRING -> throw new IllegalStateException("a string has no elements");
     }

@@ -13,6 +13,7 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.set.SetValue;
@@ -22,7 +23,6 @@ import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -98,20 +98,19 @@ public final class ValueBuilder implements ValueSink {
   }
 
   @Override
-  public void object(String module, InputStream saved) {
+  public void object(ModuleInput saved) {
     partition.storeObject(
-        entry, load(partition.types(), module, saved, objectBytesMax), Partition.NEVER, 0);
+        entry, load(partition.types(), saved, objectBytesMax), Partition.NEVER, 0);
   }
 
-  static ObjectValue load(TypeRegistry types, String module, InputStream saved, long bytesMax) {
-    ObjectType type =
-        types.objectTypes().stream()
-            .filter(each -> each.moduleName().equals(module))
-            .findFirst()
-            .orElseThrow(() -> new RdbFormatException("no matching module type '" + module + "'"));
+  static ObjectValue load(TypeRegistry types, ModuleInput saved, long bytesMax) {
+    ObjectType type = types.objectType(saved.moduleName(), saved.version());
+    if (type == null) {
+      throw new RdbFormatException("no matching module type '" + saved.moduleName() + "'");
+    }
     try {
       ObjectValue value = type.loader().load(saved, bytesMax);
-      if (saved.read() >= 0) {
+      if (!saved.isAtEnd()) {
         throw new IOException("unexpected data after the value");
       }
       return value;

@@ -2,8 +2,8 @@ package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -25,8 +25,8 @@ public interface ValueSink {
   /** The media type of a string: in a file it precedes the string, in a payload it follows. */
   default void contentType(byte[] type) {}
 
-  /** The saved bytes of an object value, by its type's module name; the rest of them is skipped. */
-  default void object(String module, InputStream saved) {}
+  /** The items of an object value; the rest of them is skipped. */
+  default void object(ModuleInput saved) {}
 
   void listElement(RdbString element);
 

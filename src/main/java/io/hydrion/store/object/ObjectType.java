@@ -1,24 +1,32 @@
 package io.hydrion.store.object;
 
 import java.io.IOException;
-import java.io.InputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A type of {@link ObjectValue}.
  *
  * @param name the reply of TYPE
- * @param moduleName its name as a Redis module type in RDB files: {@link #MODULE_PREFIX} and five
- *     more letters
+ * @param moduleName its name as a Redis module type in RDB files, of nine characters
+ * @param version the encoding version that is written, 0 to 1023; later ones are not read
+ * @param module where Redis has it; null for a type of our own
  */
-public record ObjectType(String name, String moduleName, Loader loader) {
-  /** How our module types begin. */
-  public static final String MODULE_PREFIX = "hyd-";
-
+public record ObjectType(
+    String name, String moduleName, int version, @Nullable RedisModule module, Loader loader) {
   public ObjectType {
-    if (!moduleName.matches(MODULE_PREFIX + "[\\w-]{5}")) {
-      throw new IllegalArgumentException("module name: " + moduleName);
+    if (!moduleName.matches("[\\w-]{9}") || version < 0 || version > 1023) {
+      throw new IllegalArgumentException("module type " + moduleName + ", version " + version);
     }
+  }
+
+  /** A type of our own. */
+  public ObjectType(String name, String moduleName, Loader loader) {
+    this(name, moduleName, 0, null, loader);
+  }
+
+  /** A type of one of Redis's modules, whose name is also the reply of TYPE. */
+  public ObjectType(String moduleName, int version, RedisModule module, Loader loader) {
+    this(moduleName, moduleName, version, module, loader);
   }
 
   /** Creates objects from bytes. */
@@ -30,7 +38,7 @@ public record ObjectType(String name, String moduleName, Loader loader) {
      * @param bytesMax a larger object is refused with a {@code StoreFullException}
      * @throws IOException when they are invalid
      */
-    ObjectValue load(InputStream in, long bytesMax) throws IOException;
+    ObjectValue load(ModuleInput in, long bytesMax) throws IOException;
 
     /** The object that a version without object values has stored as this string; else null. */
     default @Nullable ObjectValue upgrade(byte[] a, int off, int len) {

@@ -5,8 +5,8 @@ import java.io.OutputStream;
 
 /**
  * A value that is a Java object. Its methods are called under the lock of its key's shard, except
- * on what {@link #capture} returns. After changing an object, store it again, so that its new size
- * counts. The defaults suit immutable objects.
+ * on what {@link #capture} returns. After changing an object, call {@code Database.changedObject},
+ * so that its new size counts. The defaults suit immutable objects.
  */
 public interface ObjectValue extends Value {
   ObjectType type();
@@ -18,21 +18,25 @@ public interface ObjectValue extends Value {
    * Writes what {@link ObjectType.Loader#load} reads. Snapshots, DUMP, slot migration and rewrites
    * of the append log all use this.
    */
-  void save(OutputStream out) throws IOException;
+  void save(ModuleOutput out) throws IOException;
 
   /** An object with the same content that changes independently, for COPY. */
   default ObjectValue copy() {
     return this;
   }
 
-  /** The content as it is now, for a snapshot to save on another thread while this one changes. */
+  /**
+   * The content as it is now, for a snapshot to save on another thread while this one changes. Only
+   * large objects are asked. If the heap has no room for that, this throws a {@code
+   * StoreFullException}, and the object is saved under the lock.
+   */
   default ObjectValue capture() {
     return copy();
   }
 
   /** Writes bytes for DEBUG DIGEST, which are the same for equal content, whatever its history. */
   default void digest(OutputStream out) throws IOException {
-    save(out);
+    save(ModuleOutput.to(out));
   }
 
   /** Releases what the collector cannot, once the key no longer has this object. */

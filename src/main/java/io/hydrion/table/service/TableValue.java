@@ -1,6 +1,8 @@
 package io.hydrion.table.service;
 
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.table.Column;
@@ -17,7 +19,6 @@ import io.hydrion.table.format.TableCodec;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,11 +40,11 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
 
   private static final class Loader implements ObjectType.Loader {
     @Override
-    public ObjectValue load(InputStream in, long bytesMax) throws IOException {
+    public ObjectValue load(ModuleInput in, long bytesMax) throws IOException {
       try {
         return new TableValue(
             TableCodec.load(
-                in,
+                in.chunks(),
                 bytes -> {
                   if (bytes > bytesMax) {
                     throw new StoreFullException("the table would not fit into maxmemory");
@@ -117,8 +118,8 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
   }
 
   @Override
-  public void save(OutputStream out) throws IOException {
-    TableCodec.save(version, out);
+  public void save(ModuleOutput out) throws IOException {
+    out.chunks(bytes -> TableCodec.save(version, bytes));
   }
 
   @Override

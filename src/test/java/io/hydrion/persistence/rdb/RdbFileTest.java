@@ -196,7 +196,6 @@ class RdbFileTest {
     assertThat(content.modules).containsExactly("MBbloom--");
     assertThat(content.keys).containsOnlyKeys("0:k");
     byte[] value = file(9, 7, 1, "k", MODULE_ID, MODULE_DATA, 255, int64(0));
-    assertThatThrownBy(() -> RdbContent.of(value)).hasMessageContaining("'MBbloom--'");
     CountingSink indifferent = new CountingSink();
     new RdbFileReader(MemoryFile.input(value, 3), true).read(indifferent);
     assertThat(indifferent.keys).isEqualTo(1);
@@ -231,7 +230,9 @@ class RdbFileTest {
     public void function(RdbString code) {}
 
     @Override
-    public void moduleValue(String module) {}
+    public boolean takesModuleValue(String module, int version) {
+      return false;
+    }
   }
 
   @ParameterizedTest

@@ -10,6 +10,9 @@ final class Lzf {
   /** The maximum compression ratio: output bytes per input byte. */
   static final int RATIO_MAX = 264 / 3 + 1;
 
+  /** How far back a reference can point. */
+  static final int DISTANCE_MAX = 8192;
+
   private static final int LITERALS_MAX = 32;
 
   private Lzf() {}

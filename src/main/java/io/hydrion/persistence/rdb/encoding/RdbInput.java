@@ -4,9 +4,11 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.BufferPool;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -349,26 +351,77 @@ public final class RdbInput {
       }
       return to == null;
     }
-    switch ((int) n) {
-      case INT8 -> s.set((byte) u8());
+    if (n == LZF) {
+      return expand(s, place);
+    }
+    s.set(integer(n));
+    return true;
+  }
+
+  private int integer(long encoding) {
+    return switch ((int) encoding) {
+      case INT8 -> (byte) u8();
       case INT16 -> {
         int from = skip(2);
-        s.set((short) Bytes.getShort(a, from));
+        yield (short) Bytes.getShort(a, from);
       }
-      case INT32 -> s.set(int32());
-      case LZF -> {
-        return expand(s, place);
+      case INT32 -> int32();
+      default -> throw new RdbFormatException("unknown string encoding " + encoding);
+    };
+  }
+
+  /** Passes on a string of any length in pieces. */
+  public void transferString(ModuleInput.Destination destination) throws IOException {
+    long n = lengthOrEncoding();
+    if (!isEncoded) {
+      requireBytes(n);
+      OutputStream to = destination.open(n);
+      for (long left = n; left > 0; left -= PIECE) {
+        int piece = (int) Math.min(left, PIECE);
+        int from = skip(piece);
+        to.write(a, from, piece);
       }
-      default -> throw new RdbFormatException("unknown string encoding " + n);
+    } else if (n == LZF) {
+      transferExpanded(destination);
+    } else {
+      byte[] digits = Bytes.of(Integer.toString(integer(n)));
+      destination.open(digits.length).write(digits);
     }
-    return true;
+  }
+
+  private void transferExpanded(ModuleInput.Destination destination) throws IOException {
+    long left = length();
+    long missing = length();
+    requireBytes(left);
+    if (missing < 0 || missing > left * Lzf.RATIO_MAX) {
+      throw new RdbFormatException("invalid LZF compressed string");
+    }
+    OutputStream to = destination.open(missing);
+    // One byte more than a piece can yield, so that a string that ends too early never fills it.
+    byte[] out = new byte[(int) Math.min(missing, Lzf.DISTANCE_MAX + PIECE + 1)];
+    for (int kept = 0; left > 0; ) {
+      int piece = (int) Math.min(left, PIECE / Lzf.RATIO_MAX);
+      int from = skip(piece);
+      ByteBuffer room = ByteBuffer.wrap(out, kept, (int) Math.min(missing, out.length - kept));
+      int rest = Lzf.expand(a, from, piece, room, piece == left);
+      at -= rest;
+      left -= piece - rest;
+      to.write(out, kept, room.position() - kept);
+      missing -= room.position() - kept;
+      kept = Math.min(room.position(), Lzf.DISTANCE_MAX);
+      System.arraycopy(out, room.position() - kept, out, 0, kept);
+    }
+  }
+
+  private void requireBytes(long n) {
+    if (n < 0 || n > end - at + unfetched) {
+      throw tooShort();
+    }
   }
 
   private @Nullable ByteBuffer placeFor(
       long stored, long length, IntFunction<@Nullable ByteBuffer> place) {
-    if (stored < 0 || stored > end - at + unfetched) {
-      throw tooShort();
-    }
+    requireBytes(stored);
     return file != null && length > WINDOW && length <= Integer.MAX_VALUE - WINDOW
         ? place.apply((int) length)
         : null;
@@ -377,9 +430,7 @@ public final class RdbInput {
   private boolean expand(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
     long n = length();
     long expanded = length();
-    if (n < 0 || n > end - at + unfetched) {
-      throw tooShort();
-    }
+    requireBytes(n);
     if (expanded < 0 || expanded > n * Lzf.RATIO_MAX || expanded > Integer.MAX_VALUE - 64) {
       throw new RdbFormatException("invalid LZF compressed string");
     }

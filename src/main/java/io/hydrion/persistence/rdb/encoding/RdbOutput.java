@@ -62,7 +62,7 @@ public final class RdbOutput {
   }
 
   /** How many bytes have been written, including those that have been drained. */
-  long position() {
+  public long position() {
     return drained + length;
   }
 
@@ -72,6 +72,13 @@ public final class RdbOutput {
 
   public boolean isDrained() {
     return drain != null;
+  }
+
+  /** Grows at once for this many bytes that come in pieces. */
+  public void expect(long bytes) {
+    if (drain == null && bytes > a.length - length) {
+      grow((int) Math.min(bytes, Integer.MAX_VALUE));
+    }
   }
 
   /** Makes room for this many bytes, and returns where they begin. */

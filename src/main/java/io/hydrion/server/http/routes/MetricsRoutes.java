@@ -45,7 +45,7 @@ public final class MetricsRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.run(
         new OutputBuffer(256)
-            .command("INFO", "modules") // empty: only asks whether the client may see INFO
+            .command("INFO", "modules") // short: only asks whether the client may see INFO
             .command("SLOWLOG", "LEN")
             .command("SLOWLOG", "GET", "1")
             .command("LATENCY", "LATEST"),
