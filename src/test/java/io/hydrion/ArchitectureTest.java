@@ -51,7 +51,7 @@ class ArchitectureTest {
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream
-          store.array store.type
+          store.array store.type sketch
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
           session metrics
@@ -66,7 +66,7 @@ class ArchitectureTest {
           table.cpu table.gpu table.format table.typed table.service
           command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
-          command.replication command.cluster command.info command.server
+          command.sketch command.replication command.cluster command.info command.server
           engine backup cli.shell cli . junit
           """);
 
@@ -95,6 +95,7 @@ class ArchitectureTest {
     "table, table",
     "event, event persistence.log persistence.wal",
     "store, store config",
+    "sketch, sketch algorithm store.object store.arena",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })

@@ -20,7 +20,7 @@ public final class CommandTable {
   private static final int NAME_MAX = 64;
 
   /** The most commands and subcommands that a table can hold; every ID is below it. */
-  public static final int CAPACITY = 640;
+  public static final int CAPACITY = 768;
 
   private final Map<String, CommandSpec> byName = new LinkedHashMap<>();
   private final Map<String, CommandSpec> renamedByName = new HashMap<>();

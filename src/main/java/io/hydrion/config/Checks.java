@@ -22,6 +22,15 @@ final class Checks {
     return null;
   }
 
+  static @Nullable String fraction(String text) {
+    try {
+      double value = Double.parseDouble(text);
+      return value > 0 && value < 1 ? null : "argument must be above 0 and below 1";
+    } catch (NumberFormatException e) {
+      return "argument must be a number";
+    }
+  }
+
   /** Texts are always compared by their bytes. */
   static @Nullable String locale(String text) {
     return Set.of("", "C", "POSIX", "C.UTF-8", "C.utf8").contains(text)

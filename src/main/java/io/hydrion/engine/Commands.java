@@ -1,5 +1,11 @@
 package io.hydrion.engine;
 
+import io.hydrion.command.string.ThrottleCommand;
+import io.hydrion.command.sketch.TopKCommands;
+import io.hydrion.command.sketch.CuckooCommands;
+import io.hydrion.command.sketch.CountMinCommands;
+import io.hydrion.command.sketch.TDigestCommands;
+import io.hydrion.command.sketch.BloomCommands;
 import io.hydrion.command.array.ArrayAggregation;
 import io.hydrion.command.array.ArrayCommands;
 import io.hydrion.command.array.ArrayInsertion;
@@ -87,6 +93,7 @@ public final class Commands {
             HashCommands.TABLE,
             HashExpiryCommands.TABLE,
             HyperLogLogCommands.TABLE,
+ThrottleCommand.TABLE, BloomCommands.TABLE, CuckooCommands.TABLE, CountMinCommands.TABLE, TopKCommands.TABLE, TDigestCommands.TABLE,
             GeoCommands.TABLE,
             SortCommand.TABLE,
             SortedSetCommands.TABLE,

@@ -32,10 +32,17 @@ public final class BeforeImage {
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     imageEntry.load(record, 0, of.element());
     value = of.isObject() ? partition.object(of).capture() : null;
-    this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
+    this.bytes = bytes + captureBytes(partition, of) + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
+  }
+
+  private static long captureBytes(Partition partition, Entry entry) {
+    return entry.isObject() ? partition.object(entry).captureBytes() : 0;
   }
 
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
+    if (!Heap.hasRoomFor(captureBytes(partition, entry))) {
+      return null;
+    }
     int bytes = entry.recordBytes();
     byte[] record = BufferPool.tryTake(bytes);
     if (record == null) {

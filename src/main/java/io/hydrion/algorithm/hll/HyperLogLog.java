@@ -1,5 +1,6 @@
 package io.hydrion.algorithm.hll;
 
+import io.hydrion.algorithm.MurmurHash2;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +48,6 @@ public final class HyperLogLog {
   private static final int REGISTER_MAX = 63;
 
   private static final int HASH_SEED = 0xadc83b19;
-  private static final long HASH_FACTOR = 0xc6a4a7935bd1e995L;
-  private static final int HASH_SHIFT = 47;
 
   /** 1 / (2 ln 2): the bias of the estimate for infinitely many registers. */
   private static final double ALPHA = 0.721347520444481703680;
@@ -99,24 +98,7 @@ public final class HyperLogLog {
 
   /** The hash of an element: MurmurHash64A. */
   public static long hash(byte[] a, int off, int len) {
-    long h = HASH_SEED & 0xffff_ffffL ^ len * HASH_FACTOR;
-    int at = off;
-    int end = off + (len & ~7);
-    for (; at < end; at += 8) {
-      long k = Bytes.getLong(a, at) * HASH_FACTOR;
-      k ^= k >>> HASH_SHIFT;
-      h = (h ^ k * HASH_FACTOR) * HASH_FACTOR;
-    }
-    int rest = len & 7;
-    if (rest > 0) {
-      long k = 0;
-      for (int i = rest - 1; i >= 0; i--) {
-        k = k << 8 | a[at + i] & 0xff;
-      }
-      h = (h ^ k) * HASH_FACTOR;
-    }
-    h = (h ^ h >>> HASH_SHIFT) * HASH_FACTOR;
-    return h ^ h >>> HASH_SHIFT;
+    return MurmurHash2.hash64(a, off, len, HASH_SEED & 0xffff_ffffL);
   }
 
   /** The register that a hash selects. */

@@ -100,7 +100,7 @@ final class KeyFilter implements Partition.Visitor {
       if (removesExpired && expiredBytes <= EXPIRED_BYTES_MAX) {
         expired.add(entry.copyKey());
       }
-    } else if (!isFull() && (!hasType || type.equals(entry.typeName()))) {
+    } else if (!isFull() && (!hasType || type.equalsIgnoreCase(entry.typeName()))) {
       found.add(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }

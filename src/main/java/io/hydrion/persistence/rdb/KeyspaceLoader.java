@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
 import static java.util.Objects.requireNonNull;
 
@@ -67,6 +68,7 @@ public final class KeyspaceLoader
   private @Nullable Shard shard;
   private @Nullable Partition partition;
   private final StringStorer strings;
+  private final UnknownTypes unknownTypes;
   private byte[] keyBytes = new byte[256];
   private int keyLength;
   private int database;
@@ -105,6 +107,7 @@ public final class KeyspaceLoader
     this.progress = progress;
     delayNanos = limits.get(KEY_LOAD_DELAY) * 1000;
     this.replaces = replaces;
+    unknownTypes = new UnknownTypes(keyspace.types());
     strings = new StringStorer(keyspace, !isAlone, replaces);
   }
 
@@ -276,8 +279,9 @@ public final class KeyspaceLoader
 
   @Override
   public boolean takesModuleValue(String module, int version) {
-    if (keyspace.types().objectType(module, version) == null) {
-      throw new RdbFormatException("no matching module type '" + module + "'");
+    if (isWanted && unknownTypes.add(module, version)) {
+      isWanted = false;
+      return false;
     }
     return true;
   }
@@ -436,10 +440,16 @@ public final class KeyspaceLoader
   /**
    * Waits until all keys are stored.
    *
-   * @throws RdbFormatException when a key occurred twice
+   * @throws RdbFormatException when a key occurred twice, or some have types that we lack
    */
   public void finish() {
     strings.finish();
+    if (unknownTypes.isEmpty()) {
+      return;
+    } else if (!limits.get(RDB_SKIP_UNKNOWN_TYPES)) {
+      throw new RdbFormatException("The data has " + unknownTypes + ". To load it without them, set rdb-skip-unknown-types yes");
+    }
+    LOG.warn("Skipped {}", unknownTypes);
   }
 
   @Override

@@ -39,7 +39,7 @@ final class LargeRecords {
 
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** Strings are encoded when they change once this much, or a sixteenth of the data, is copied. */
+  /** Strings, and objects that have to be copied, are encoded when they change once this much, or a sixteenth of the data, is copied. */
   private static final int STRING_COPIES_MAX = 16 << 20;
 
   /** A record that has been skipped. */
@@ -117,7 +117,8 @@ final class LargeRecords {
   }
 
   private @Nullable BeforeImage imageOf(int database, Partition partition, Entry of) {
-    if (!mayImage || (!snapshot.isWalker() && of.isString() && !mayCopy(of.valueLength()))) {
+    long copiedAtOnce = of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
+    if (!mayImage || (!snapshot.isWalker() && copiedAtOnce > 0 && !mayCopy(copiedAtOnce))) {
       return null;
     }
     return snapshot.isWalker()
@@ -126,8 +127,8 @@ final class LargeRecords {
   }
 
   /** A cache of large strings may replace all of them during a snapshot, and must not double. */
-  private boolean mayCopy(int stringBytes) {
-    return stringCopiesLeft.getAndAdd(-stringBytes) > 0;
+  private boolean mayCopy(long bytes) {
+    return stringCopiesLeft.getAndAdd(-bytes) > 0;
   }
 
   /** Copies the images taken since the last call. */

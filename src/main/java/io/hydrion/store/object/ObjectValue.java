@@ -34,6 +34,11 @@ public interface ObjectValue extends Value {
     return copy();
   }
 
+  /** The heap that {@link #capture} allocates, in bytes. Snapshots limit the sum of these. */
+  default long captureBytes() {
+    return 0;
+  }
+
   /** Writes bytes for DEBUG DIGEST, which are the same for equal content, whatever its history. */
   default void digest(OutputStream out) throws IOException {
     save(ModuleOutput.to(out));

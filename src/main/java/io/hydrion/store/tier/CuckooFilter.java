@@ -1,5 +1,6 @@
 package io.hydrion.store.tier;
 
+import io.hydrion.util.CuckooTable;
 import it.unimi.dsi.fastutil.HashCommon;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +26,7 @@ public final class CuckooFilter {
   private static final int KICKS_MAX = 250;
   private static final double LOAD_MAX = 0.95;
 
-  private static final class Table {
+  private static final class Table extends CuckooTable {
     final long[] buckets;
     int size;
 
@@ -33,59 +34,41 @@ public final class CuckooFilter {
       buckets = new long[length];
     }
 
-    int index(long number) {
-      return (int) number & buckets.length - 1;
+    @Override
+    protected long bucket(long hash) {
+      return hash & buckets.length - 1;
     }
 
-    int other(int index, int fingerprint) {
-      return index(index ^ HashCommon.mix(fingerprint));
+    @Override
+    protected long other(long bucket, int fingerprint) {
+      return bucket(bucket ^ HashCommon.mix(fingerprint));
     }
 
-    /** The position of a fingerprint in a bucket, in bits; -1: none. */
-    int find(int index, int fingerprint) {
-      for (int at = 0; at < Long.SIZE; at += BITS) {
-        if ((buckets[index] >>> at & MASK) == fingerprint) {
-          return at;
+    @Override
+    protected int find(long bucket, int fingerprint) {
+      for (int slot = 0; slot < SLOTS; slot++) {
+        if ((buckets[(int) bucket] >>> slot * BITS & MASK) == fingerprint) {
+          return slot;
         }
       }
       return -1;
     }
 
-    /** Returns the fingerprint that was there. */
-    int swap(int index, int at, int fingerprint) {
-      int old = (int) (buckets[index] >>> at & MASK);
-      buckets[index] ^= (long) (old ^ fingerprint) << at;
+    @Override
+    protected int swap(long bucket, int slot, int fingerprint) {
+      int old = (int) (buckets[(int) bucket] >>> slot * BITS & MASK);
+      buckets[(int) bucket] ^= (long) (old ^ fingerprint) << slot * BITS;
       return old;
     }
 
-    boolean replace(int index, int old, int fingerprint) {
-      int at = find(index, old);
-      return at >= 0 && swap(index, at, fingerprint) == old;
+    @Override
+    protected int victim(long hash, int kick) {
+      return (int) (HashCommon.murmurHash3(hash + kick) >>> 62);
     }
 
     /** Changes nothing if it fails. */
     boolean add(long hash) {
-      int fingerprint = fingerprint(hash);
-      int index = index(hash);
-      if (replace(index, 0, fingerprint)) {
-        return true;
-      }
-      for (int kick = 0; kick < KICKS_MAX; kick++) {
-        index = other(index, fingerprint);
-        if (replace(index, 0, fingerprint)) {
-          return true;
-        }
-        fingerprint = swap(index, victim(hash, kick), fingerprint);
-      }
-      for (int kick = KICKS_MAX - 1; kick >= 0; kick--) {
-        fingerprint = swap(index, victim(hash, kick), fingerprint);
-        index = other(index, fingerprint);
-      }
-      return false;
-    }
-
-    private static int victim(long hash, int kick) {
-      return (int) (HashCommon.murmurHash3(hash + kick) >>> 62) * BITS;
+      return offer(hash, fingerprint(hash)) || displace(hash, fingerprint(hash), KICKS_MAX) > 0;
     }
   }
 
@@ -125,9 +108,7 @@ public final class CuckooFilter {
   public boolean mayContain(long hash) {
     int fingerprint = fingerprint(hash);
     for (Table table : tables) {
-      int index = table.index(hash);
-      if (table.find(index, fingerprint) >= 0
-          || table.find(table.other(index, fingerprint), fingerprint) >= 0) {
+      if (table.contains(hash, fingerprint)) {
         return true;
       }
     }
@@ -138,9 +119,7 @@ public final class CuckooFilter {
   public void remove(long hash) {
     int fingerprint = fingerprint(hash);
     for (Table table : tables.reversed()) {
-      int index = table.index(hash);
-      if (table.replace(index, fingerprint, 0)
-          || table.replace(table.other(index, fingerprint), fingerprint, 0)) {
+      if (table.remove(hash, fingerprint)) {
         if (--table.size == 0) {
           tables.remove(table);
           count(table, -1);
