@@ -1,6 +1,7 @@
 package io.hydrion.algorithm;
 
 import io.hydrion.util.Bytes;
+
 /** Appleby's MurmurHash2, which formats of Redis prescribe. Clients can make it collide. */
 public final class MurmurHash2 {
   public static final int FACTOR_32 = 0x5bd1e995;

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.engine.ObjectTypes;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -165,6 +166,15 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   public void key(RdbPayloads.Key key) throws IOException {
     if (!isDropped(key.database())) {
       destination.add(router, key);
+    }
+  }
+
+  @Override
+  public void moduleType(String name, int version) throws IOException {
+    if (ObjectTypes.ALL.objectType(name, version) == null) {
+      throw new TransferException(
+          "the source has a key of the module type '%s' version %s, which is not supported"
+              .formatted(name, version));
     }
   }
 

@@ -399,14 +399,25 @@ public final class Directives {
       unsignedBytes("zset-max-listpack-value", 0, LONG_MAX, 64).alias("zset-max-ziplist-value");
   public static final Directive<Long> HLL_SPARSE_MAX_BYTES =
       unsignedBytes("hll-sparse-max-bytes", 0, LONG_MAX, 3000);
-  public static final Directive<Double> BF_ERROR_RATE = row("bf-error-rate", new Kind.Text(false, Checks::fraction), "0.01", text -> Double.valueOf((String) text));
-  public static final Directive<Integer> BF_INITIAL_SIZE = integer("bf-initial-size", 1, 1 << 30, 100);
-  public static final Directive<Integer> BF_EXPANSION_FACTOR = integer("bf-expansion-factor", 0, 32_768, 2);
+  public static final Directive<Double> BF_ERROR_RATE =
+      row(
+          "bf-error-rate",
+          new Kind.Text(false, Checks::fraction),
+          "0.01",
+          text -> Double.valueOf((String) text));
+  public static final Directive<Integer> BF_INITIAL_SIZE =
+      integer("bf-initial-size", 1, 1 << 30, 100);
+  public static final Directive<Integer> BF_EXPANSION_FACTOR =
+      integer("bf-expansion-factor", 0, 32_768, 2);
   public static final Directive<Integer> CF_BUCKET_SIZE = integer("cf-bucket-size", 1, 255, 2);
-  public static final Directive<Integer> CF_INITIAL_SIZE = integer("cf-initial-size", 4, 1 << 30, 1024);
-  public static final Directive<Integer> CF_MAX_ITERATIONS = integer("cf-max-iterations", 1, 65_535, 20);
-  public static final Directive<Integer> CF_EXPANSION_FACTOR = integer("cf-expansion-factor", 0, 32_768, 1);
-  public static final Directive<Integer> CF_MAX_EXPANSIONS = integer("cf-max-expansions", 1, 65_536, 32);
+  public static final Directive<Integer> CF_INITIAL_SIZE =
+      integer("cf-initial-size", 4, 1 << 30, 1024);
+  public static final Directive<Integer> CF_MAX_ITERATIONS =
+      integer("cf-max-iterations", 1, 65_535, 20);
+  public static final Directive<Integer> CF_EXPANSION_FACTOR =
+      integer("cf-expansion-factor", 0, 32_768, 1);
+  public static final Directive<Integer> CF_MAX_EXPANSIONS =
+      integer("cf-max-expansions", 1, 65_536, 32);
   public static final Directive<Long> STREAM_NODE_MAX_ENTRIES =
       number("stream-node-max-entries", 0, LONG_MAX, 100);
   public static final Directive<Long> STREAM_NODE_MAX_BYTES =
@@ -474,7 +485,8 @@ public final class Directives {
       bool("encryption-migrate", "no").immutable().hiddenName();
   public static final Directive<Boolean> SECURE_DELETE = bool("secure-delete", "no").hiddenName();
   public static final Directive<Boolean> RDBCHECKSUM = bool("rdbchecksum", "yes").immutable();
-  public static final Directive<Boolean> RDB_SKIP_UNKNOWN_TYPES = bool("rdb-skip-unknown-types", "no").hiddenName();
+  public static final Directive<Boolean> RDB_SKIP_UNKNOWN_TYPES =
+      bool("rdb-skip-unknown-types", "no").hiddenName();
   public static final Directive<Boolean> RDBCOMPRESSION = bool("rdbcompression", "yes");
   public static final Directive<Boolean> RDB_DEL_SYNC_FILES =
       bool("rdb-del-sync-files", "no").stored();

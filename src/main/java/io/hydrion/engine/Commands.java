@@ -1,11 +1,5 @@
 package io.hydrion.engine;
 
-import io.hydrion.command.string.ThrottleCommand;
-import io.hydrion.command.sketch.TopKCommands;
-import io.hydrion.command.sketch.CuckooCommands;
-import io.hydrion.command.sketch.CountMinCommands;
-import io.hydrion.command.sketch.TDigestCommands;
-import io.hydrion.command.sketch.BloomCommands;
 import io.hydrion.command.array.ArrayAggregation;
 import io.hydrion.command.array.ArrayCommands;
 import io.hydrion.command.array.ArrayInsertion;
@@ -47,6 +41,11 @@ import io.hydrion.command.server.ShutdownCommands;
 import io.hydrion.command.server.StoreCommands;
 import io.hydrion.command.set.SetAlgebra;
 import io.hydrion.command.set.SetCommands;
+import io.hydrion.command.sketch.BloomCommands;
+import io.hydrion.command.sketch.CountMinCommands;
+import io.hydrion.command.sketch.CuckooCommands;
+import io.hydrion.command.sketch.TDigestCommands;
+import io.hydrion.command.sketch.TopKCommands;
 import io.hydrion.command.stream.StreamCommands;
 import io.hydrion.command.stream.StreamDeleteCommands;
 import io.hydrion.command.stream.StreamGroupCommands;
@@ -61,6 +60,7 @@ import io.hydrion.command.string.CacheCommands;
 import io.hydrion.command.string.ConditionalCommands;
 import io.hydrion.command.string.HyperLogLogCommands;
 import io.hydrion.command.string.StringCommands;
+import io.hydrion.command.string.ThrottleCommand;
 import io.hydrion.command.zset.SortedSetAlgebra;
 import io.hydrion.command.zset.SortedSetCommands;
 import io.hydrion.command.zset.SortedSetPops;
@@ -93,7 +93,12 @@ public final class Commands {
             HashCommands.TABLE,
             HashExpiryCommands.TABLE,
             HyperLogLogCommands.TABLE,
-ThrottleCommand.TABLE, BloomCommands.TABLE, CuckooCommands.TABLE, CountMinCommands.TABLE, TopKCommands.TABLE, TDigestCommands.TABLE,
+            ThrottleCommand.TABLE,
+            BloomCommands.TABLE,
+            CuckooCommands.TABLE,
+            CountMinCommands.TABLE,
+            TopKCommands.TABLE,
+            TDigestCommands.TABLE,
             GeoCommands.TABLE,
             SortCommand.TABLE,
             SortedSetCommands.TABLE,

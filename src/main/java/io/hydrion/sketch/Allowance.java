@@ -1,9 +1,10 @@
 package io.hydrion.sketch;
 
 import io.hydrion.memory.Heap;
-import java.util.function.Supplier;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
+import java.util.function.Supplier;
+
 /**
  * The memory and the work that one command may use. A few bytes of a command can ask for any amount
  * of either. A step of work is about one access to memory.

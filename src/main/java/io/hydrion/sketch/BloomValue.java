@@ -1,23 +1,25 @@
 package io.hydrion.sketch;
 
-import io.hydrion.store.object.ObjectType;
-import java.io.IOException;
-import java.util.ArrayList;
-import io.hydrion.store.object.RedisModule;
-import java.nio.ByteBuffer;
+import io.hydrion.algorithm.MurmurHash2;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.RedisModule;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.List;
+import java.util.ArrayList;
 import java.util.Arrays;
-import io.hydrion.algorithm.MurmurHash2;
+import java.util.List;
+
 /**
  * A scalable Bloom filter (Almeida et al., Information Processing Letters 101, 2007). Each
  * sub-filter has half the error rate of the one before, so that their sum stays below the rate that
  * was asked for. An item's bits come from two hashes (Kirsch and Mitzenmacher, ESA 2006).
  */
 public final class BloomValue extends ScalableFilter {
-  public static final ObjectType TYPE = new ObjectType("MBbloom--", 4, RedisModule.BLOOM, BloomValue::load);
+  public static final ObjectType TYPE =
+      new ObjectType("MBbloom--", 4, RedisModule.BLOOM, BloomValue::load);
 
   /** The option bits of a filter with hashes of 64 bits, and sizes that are no powers of two. */
   private static final int SCALING = 5;
@@ -41,7 +43,8 @@ public final class BloomValue extends ScalableFilter {
       double bitsPerItem = -StrictMath.log(errorRate) / LN_2_SQUARED;
       long bits = Math.clamp((long) (capacity * bitsPerItem), 1, Byte.SIZE * PagedBytes.LENGTH_MAX);
       long hashes = (long) Math.ceil(LN_2 * bitsPerItem);
-      return new Shape(capacity, errorRate, hashes, bitsPerItem, Math.ceilDiv(bits, Long.SIZE) * Long.SIZE);
+      return new Shape(
+          capacity, errorRate, hashes, bitsPerItem, Math.ceilDiv(bits, Long.SIZE) * Long.SIZE);
     }
 
     /** In bytes. */
@@ -98,10 +101,13 @@ public final class BloomValue extends ScalableFilter {
   }
 
   /**
+   * Creates an empty one.
+   *
    * @param errorRate above {@link Double#MIN_VALUE} and below 1
    * @param expansion the ratio of the capacities of successive sub-filters; 0 only if not scaling
    */
-  public static BloomValue create(long capacity, double errorRate, boolean isScaling, int expansion, Allowance allowance) {
+  public static BloomValue create(
+      long capacity, double errorRate, boolean isScaling, int expansion, Allowance allowance) {
     BloomValue filter = new BloomValue(isScaling, expansion);
     filter.grow(Shape.optimal(capacity, isScaling ? errorRate / 2 : errorRate), allowance);
     return filter;
@@ -213,7 +219,8 @@ public final class BloomValue extends ScalableFilter {
   private static BloomValue withOptions(long options, long expansion) throws IOException {
     check(options == SCALING || options == NONSCALING, "options");
     boolean isScaling = options == SCALING;
-    return new BloomValue(isScaling, within(expansion, isScaling ? 1 : 0, Integer.MAX_VALUE, "expansion"));
+    return new BloomValue(
+        isScaling, within(expansion, isScaling ? 1 : 0, Integer.MAX_VALUE, "expansion"));
   }
 
   private static BloomValue load(ModuleInput in, long bytesMax) throws IOException {
@@ -226,7 +233,8 @@ public final class BloomValue extends ScalableFilter {
       Shape shape = new Shape(in.unsigned(), in.real(), in.unsigned(), in.real(), in.unsigned());
       shape.validate();
       check(in.unsigned() == 0, "size");
-      filter.append(shape, PagedBytes.load(in, shape.length(), filter.bytes(), allowance), in.unsigned());
+      filter.append(
+          shape, PagedBytes.load(in, shape.length(), filter.bytes(), allowance), in.unsigned());
     }
     check(size == filter.size(), "number of items");
     return filter;
@@ -272,11 +280,14 @@ public final class BloomValue extends ScalableFilter {
       heapBytes += PagedBytes.heapBytes(length);
     }
     check(size == Arrays.stream(sizes).sum(), "number of items");
-    return allowance.allocate(0, heapBytes, () -> {
-      for (int i = 0; i < shapes.length; i++) {
-        filter.append(shapes[i], new PagedBytes(shapes[i].length()), sizes[i]);
-      }
-      return filter;
-    });
+    return allowance.allocate(
+        0,
+        heapBytes,
+        () -> {
+          for (int i = 0; i < shapes.length; i++) {
+            filter.append(shapes[i], new PagedBytes(shapes[i].length()), sizes[i]);
+          }
+          return filter;
+        });
   }
 }

@@ -1,18 +1,20 @@
 package io.hydrion.sketch;
 
-import io.hydrion.store.object.RedisModule;
-import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.ModuleInput;
-import java.util.Map;
-import io.hydrion.store.object.ModuleOutput;
-import java.io.IOException;
 import io.hydrion.algorithm.MurmurHash2;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.RedisModule;
+import java.io.IOException;
+import java.util.Map;
+
 /**
  * A count-min sketch (Cormode and Muthukrishnan, Journal of Algorithms 55, 2005). An item has a
  * counter in each row, and the least of them is never below its true count.
  */
 public final class CountMinValue extends Sketch {
-  public static final ObjectType TYPE = new ObjectType("CMSk-TYPE", 0, RedisModule.BLOOM, CountMinValue::load);
+  public static final ObjectType TYPE =
+      new ObjectType("CMSk-TYPE", 0, RedisModule.BLOOM, CountMinValue::load);
 
   /** Counters stop here. */
   public static final long COUNT_MAX = 0xffff_ffffL;
@@ -30,7 +32,8 @@ public final class CountMinValue extends Sketch {
   }
 
   public static CountMinValue create(long width, long depth, Allowance allowance) {
-    return new CountMinValue(width, depth, 0, PagedBytes.allocate(length(width, depth), 0, allowance));
+    return new CountMinValue(
+        width, depth, 0, PagedBytes.allocate(length(width, depth), 0, allowance));
   }
 
   private static long length(long width, long depth) {
@@ -140,6 +143,10 @@ public final class CountMinValue extends Sketch {
     long width = in.unsigned();
     long depth = in.unsigned();
     check(width > 0 && depth > 0, "width or depth");
-    return new CountMinValue(width, depth, in.unsigned(), PagedBytes.load(in, length(width, depth), 0, Allowance.ofBytes(bytesMax)));
+    return new CountMinValue(
+        width,
+        depth,
+        in.unsigned(),
+        PagedBytes.load(in, length(width, depth), 0, Allowance.ofBytes(bytesMax)));
   }
 }

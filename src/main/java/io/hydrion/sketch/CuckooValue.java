@@ -1,18 +1,19 @@
 package io.hydrion.sketch;
 
-import java.util.ArrayList;
-import java.io.IOException;
-import io.hydrion.util.CuckooTable;
-import io.hydrion.store.object.RedisModule;
-import io.hydrion.store.object.ObjectType;
-import java.nio.ByteBuffer;
+import io.hydrion.algorithm.MurmurHash2;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
-import java.nio.ByteOrder;
-import java.util.List;
-import io.hydrion.algorithm.MurmurHash2;
-import java.util.stream.LongStream;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.RedisModule;
+import io.hydrion.util.CuckooTable;
 import it.unimi.dsi.fastutil.HashCommon;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.LongStream;
+
 /** A multiset in {@link CuckooTable}s with fingerprints of one byte. It uses no randomness. */
 public final class CuckooValue extends ScalableFilter {
   /*
@@ -20,7 +21,8 @@ public final class CuckooValue extends ScalableFilter {
    * older table without its item, and a removal that begins with the newest table leaves a match for
    * every item that looks alike.
    */
-  public static final ObjectType TYPE = new ObjectType("MBbloomCF", 4, RedisModule.BLOOM, CuckooValue::load);
+  public static final ObjectType TYPE =
+      new ObjectType("MBbloomCF", 4, RedisModule.BLOOM, CuckooValue::load);
 
   public static final int BUCKET_SIZE_MAX = 255;
   public static final int KICKS_MAX = 65_535;
@@ -98,9 +100,13 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /**
-   * @param expansion the ratio of the sizes of successive tables, which is rounded up to a power of two; 0: it does not grow
+   * Creates an empty one.
+   *
+   * @param expansion the ratio of the sizes of successive tables, which is rounded up to a power of
+   *     two; 0: it does not grow
    */
-  public static CuckooValue create(long capacity, int bucketSize, int kicksMax, int expansion, Allowance allowance) {
+  public static CuckooValue create(
+      long capacity, int bucketSize, int kicksMax, int expansion, Allowance allowance) {
     long buckets = HashCommon.nextPowerOfTwo(Math.max(2, capacity / bucketSize));
     int ratio = expansion == 0 ? 0 : HashCommon.nextPowerOfTwo(expansion);
     CuckooValue filter = new CuckooValue(buckets, bucketSize, kicksMax, ratio);
@@ -109,7 +115,9 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   private long nextLength() {
-    return tables.isEmpty() ? product(firstBuckets, bucketSize) : product(tables.getLast().slots.length(), expansion);
+    return tables.isEmpty()
+        ? product(firstBuckets, bucketSize)
+        : product(tables.getLast().slots.length(), expansion);
   }
 
   private void append(PagedBytes slots) {
@@ -265,7 +273,10 @@ public final class CuckooValue extends ScalableFilter {
 
   @Override
   public void save(ModuleOutput out) throws IOException {
-    for (long number : new long[] {tables.size(), firstBuckets, size, deletions, bucketSize, kicksMax, expansion}) {
+    for (long number :
+        new long[] {
+          tables.size(), firstBuckets, size, deletions, bucketSize, kicksMax, expansion
+        }) {
       out.unsigned(number);
     }
     for (Table table : tables) {
@@ -275,11 +286,24 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /** A filter without tables, for the numbers of a payload. */
-  private static CuckooValue validated(long tables, long buckets, long size, long deletions, long bucketSize, long kicksMax, long expansion) throws IOException {
+  private static CuckooValue validated(
+      long tables,
+      long buckets,
+      long size,
+      long deletions,
+      long bucketSize,
+      long kicksMax,
+      long expansion)
+      throws IOException {
     check(tables > 0 && tables <= (expansion == 0 ? 1 : TABLES_MAX), "number of sub-filters");
     check(buckets > 0 && Long.bitCount(buckets) == 1, "number of buckets");
     check(Long.bitCount(expansion) <= 1, "expansion");
-    CuckooValue filter = new CuckooValue(buckets, within(bucketSize, 1, BUCKET_SIZE_MAX, "bucket size"), within(kicksMax, 1, KICKS_MAX, "number of iterations"), within(expansion, 0, EXPANSION_MAX, "expansion"));
+    CuckooValue filter =
+        new CuckooValue(
+            buckets,
+            within(bucketSize, 1, BUCKET_SIZE_MAX, "bucket size"),
+            within(kicksMax, 1, KICKS_MAX, "number of iterations"),
+            within(expansion, 0, EXPANSION_MAX, "expansion"));
     filter.size = size;
     filter.deletions = deletions;
     return filter;
@@ -289,7 +313,15 @@ public final class CuckooValue extends ScalableFilter {
     check(in.version() == TYPE.version(), "encoding version");
     Allowance allowance = Allowance.ofBytes(bytesMax);
     long count = in.unsigned();
-    CuckooValue filter = validated(count, in.unsigned(), in.unsigned(), in.unsigned(), in.unsigned(), in.unsigned(), in.unsigned());
+    CuckooValue filter =
+        validated(
+            count,
+            in.unsigned(),
+            in.unsigned(),
+            in.unsigned(),
+            in.unsigned(),
+            in.unsigned(),
+            in.unsigned());
     while (filter.tables.size() < count) {
       check(in.unsigned() == filter.nextLength() / filter.bucketSize, "number of buckets");
       filter.append(PagedBytes.load(in, filter.nextLength(), filter.bytes(), allowance));
@@ -316,13 +348,22 @@ public final class CuckooValue extends ScalableFilter {
     long buckets = in.getLong();
     long deletions = in.getLong();
     long count = in.getLong();
-    CuckooValue filter = validated(count, buckets, size, deletions, in.getChar(), in.getChar(), in.getChar());
-    long heapBytes = LongStream.iterate(filter.nextLength(), length -> product(length, Math.max(1, filter.expansion))).limit(count).map(PagedBytes::heapBytes).sum();
-    return allowance.allocate(0, heapBytes, () -> {
-      while (filter.tables.size() < count) {
-        filter.append(new PagedBytes(filter.nextLength()));
-      }
-      return filter;
-    });
+    CuckooValue filter =
+        validated(count, buckets, size, deletions, in.getChar(), in.getChar(), in.getChar());
+    long heapBytes =
+        LongStream.iterate(
+                filter.nextLength(), length -> product(length, Math.max(1, filter.expansion)))
+            .limit(count)
+            .map(PagedBytes::heapBytes)
+            .sum();
+    return allowance.allocate(
+        0,
+        heapBytes,
+        () -> {
+          while (filter.tables.size() < count) {
+            filter.append(new PagedBytes(filter.nextLength()));
+          }
+          return filter;
+        });
   }
 }

@@ -1,12 +1,13 @@
 package io.hydrion.sketch;
 
-import java.io.IOException;
 import io.hydrion.store.object.ModuleInput;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
-import java.io.OutputStream;
 import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
+
 /** A fixed number of bytes in small pages: it may exceed 2 GB, and needs no room in one piece. */
 final class PagedBytes {
   /** More than any heap holds, and so little that sums of such lengths do not overflow. */
@@ -34,7 +35,8 @@ final class PagedBytes {
   }
 
   /** Reads a string that must have this length; nothing is allocated for another. */
-  static PagedBytes load(ModuleInput in, long length, long valueBytes, Allowance allowance) throws IOException {
+  static PagedBytes load(ModuleInput in, long length, long valueBytes, Allowance allowance)
+      throws IOException {
     PagedBytes[] loaded = new PagedBytes[1];
     in.string(
         actual -> {

@@ -1,9 +1,10 @@
 package io.hydrion.sketch;
 
-import java.util.ArrayList;
 import io.hydrion.util.Bytes;
-import java.util.List;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
 /**
  * A set that may err only by saying yes, and that grows by adding sub-filters. It can be copied in
  * chunks: a header, and then ranges of the sub-filters' joined bytes.

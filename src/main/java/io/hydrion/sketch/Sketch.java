@@ -1,9 +1,10 @@
 package io.hydrion.sketch;
 
-import java.nio.ByteBuffer;
 import io.hydrion.store.object.ObjectValue;
-import java.nio.ByteOrder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+
 /** What the probabilistic values have in common. They change in place. */
 public abstract class Sketch implements ObjectValue {
   /** About what a value takes besides its arrays. */

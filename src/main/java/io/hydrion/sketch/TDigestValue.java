@@ -1,15 +1,17 @@
 package io.hydrion.sketch;
 
-import io.hydrion.store.object.ObjectType;
-import java.io.IOException;
-import java.io.OutputStream;
-import io.hydrion.store.object.RedisModule;
+import static it.unimi.dsi.fastutil.Arrays.mergeSort;
+
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
-import java.util.List;
-import java.util.Arrays;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.RedisModule;
 import it.unimi.dsi.fastutil.doubles.DoubleArrays;
-import static it.unimi.dsi.fastutil.Arrays.mergeSort;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.Arrays;
+import java.util.List;
+
 /**
  * A merging t-digest (Dunning and Ertl, "Computing Extremely Accurate Quantiles Using t-Digests",
  * 2019): centroids, each a mean and a weight, that are lighter towards both ends.
@@ -20,7 +22,8 @@ public final class TDigestValue extends Sketch {
    * its result. So every change ends with one, and neither a read nor a snapshot can make copies
    * differ. Values only wait while the digest is so light that a merge would just sort them.
    */
-  public static final ObjectType TYPE = new ObjectType("TDIS-TYPE", 0, RedisModule.BLOOM, TDigestValue::load);
+  public static final ObjectType TYPE =
+      new ObjectType("TDIS-TYPE", 0, RedisModule.BLOOM, TDigestValue::load);
 
   public static final int COMPRESSION_MAX = 100_000_000;
 
@@ -57,7 +60,7 @@ public final class TDigestValue extends Sketch {
     reserve(Math.min((long) size + values.length, Math.max(size + 1, capacity())), allowance);
     for (int from = 0; from < values.length; ) {
       int to = from + Math.clamp(capacity() - 1L - size, 1, values.length - from);
-      DoubleArrays.quickSort(values, from, to);
+      DoubleArrays.radixSort(values, from, to); // no input makes it quadratic
       for (; from < to; from++) {
         append(values[from], 1);
       }
@@ -92,7 +95,11 @@ public final class TDigestValue extends Sketch {
   private void reserve(long centroids, Allowance allowance) {
     if (centroids > means.length) {
       int length = Math.toIntExact(centroids + centroids / 4 + 4);
-      double[][] both = allowance.allocate(OVERHEAD, (long) CENTROID_BYTES * length, () -> new double[][] {Arrays.copyOf(means, length), Arrays.copyOf(weights, length)});
+      double[][] both =
+          allowance.allocate(
+              OVERHEAD,
+              (long) CENTROID_BYTES * length,
+              () -> new double[][] {Arrays.copyOf(means, length), Arrays.copyOf(weights, length)});
       means = both[0];
       weights = both[1];
     }
@@ -119,7 +126,10 @@ public final class TDigestValue extends Sketch {
       double joined = weights[last] + weights[i];
       if (joined * scale <= Math.min(spread(before), spread(before + joined))) {
         double mean = means[last] + (means[i] - means[last]) * weights[i] / joined;
-        means[last] = Double.isFinite(mean) ? mean : average(means[last], weights[last], means[i], weights[i]);
+        means[last] =
+            Double.isFinite(mean)
+                ? mean
+                : average(means[last], weights[last], means[i], weights[i]);
         weights[last] = joined;
       } else {
         before += weights[last++];
@@ -139,10 +149,14 @@ public final class TDigestValue extends Sketch {
   /** The sort is stable, so it does not matter how often it happens on the way. */
   private void sort() {
     if (merged < size) {
-      mergeSort(0, size, (i, j) -> Double.compare(means[i], means[j]), (i, j) -> {
-        DoubleArrays.swap(means, i, j);
-        DoubleArrays.swap(weights, i, j);
-      });
+      mergeSort(
+          0,
+          size,
+          (i, j) -> Double.compare(means[i], means[j]),
+          (i, j) -> {
+            DoubleArrays.swap(means, i, j);
+            DoubleArrays.swap(weights, i, j);
+          });
       merged = size;
       merges++;
     }
@@ -324,7 +338,8 @@ public final class TDigestValue extends Sketch {
 
   private static TDigestValue load(ModuleInput in, long bytesMax) throws IOException {
     Allowance allowance = Allowance.ofBytes(bytesMax);
-    TDigestValue digest = new TDigestValue(within((long) in.real(), 1, COMPRESSION_MAX, "compression"));
+    TDigestValue digest =
+        new TDigestValue(within((long) in.real(), 1, COMPRESSION_MAX, "compression"));
     digest.min = in.real();
     digest.max = in.real();
     check(in.signed() == digest.capacity(), "capacity");

@@ -1,15 +1,16 @@
 package io.hydrion.sketch;
 
-import java.io.IOException;
 import io.hydrion.store.arena.Copies;
-import io.hydrion.util.Bytes;
-import java.nio.ByteBuffer;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
-import java.util.stream.IntStream;
-import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
+import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrays;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
 /** The k items of a {@link TopKValue}, as a binary heap with the least count at place 0. */
 final class TopKHeap {
   /*
@@ -124,11 +125,13 @@ final class TopKHeap {
 
   /** The places of the items that have a count, from the highest count down. */
   int[] ranking() {
-    return Copies.make(3L * Integer.BYTES * k(), () -> {
-      int[] order = IntStream.range(0, k()).filter(place -> count(place) > 0).toArray();
-      IntArrays.stableSort(order, (a, b) -> Long.compare(count(b), count(a)));
-      return order;
-    });
+    return Copies.make(
+        3L * Integer.BYTES * k(),
+        () -> {
+          int[] order = IntStream.range(0, k()).filter(place -> count(place) > 0).toArray();
+          IntArrays.stableSort(order, (a, b) -> Long.compare(count(b), count(a)));
+          return order;
+        });
   }
 
   TopKHeap duplicate() {
@@ -141,16 +144,23 @@ final class TopKHeap {
     places.save(out);
     for (byte[] item : items) {
       byte[] text = item == null ? Bytes.EMPTY : item;
-      out.string(text.length + 1L, to -> {
-        to.write(text);
-        to.write(0);
-      });
+      out.string(
+          text.length + 1L,
+          to -> {
+            to.write(text);
+            to.write(0);
+          });
     }
   }
 
-  static TopKHeap load(ModuleInput in, int k, long valueBytes, Allowance allowance) throws IOException {
+  static TopKHeap load(ModuleInput in, int k, long valueBytes, Allowance allowance)
+      throws IOException {
     PagedBytes places = PagedBytes.load(in, length(k), valueBytes, allowance);
-    TopKHeap heap = allowance.allocate(valueBytes + places.heapBytes(), (long) k * Long.BYTES, () -> new TopKHeap(places, new byte[k][]));
+    TopKHeap heap =
+        allowance.allocate(
+            valueBytes + places.heapBytes(),
+            (long) k * Long.BYTES,
+            () -> new TopKHeap(places, new byte[k][]));
     for (int place = 0; place < k; place++) {
       ByteBuffer text = in.string();
       int length = text.remaining() - 1;

@@ -1,16 +1,17 @@
 package io.hydrion.sketch;
 
-import io.hydrion.store.object.ObjectType;
-import java.io.IOException;
-import io.hydrion.store.object.RedisModule;
-import io.hydrion.util.Bytes;
+import io.hydrion.algorithm.MurmurHash2;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
-import java.util.function.LongConsumer;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.RedisModule;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
 import java.util.Objects;
-import io.hydrion.algorithm.MurmurHash2;
-import org.jspecify.annotations.Nullable;
+import java.util.function.LongConsumer;
 import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The most frequent items of a stream (Gong et al., "HeavyKeeper", USENIX ATC 2018). An item has a
  * bucket in each row, with a fingerprint and a count. Each occurrence of another item lowers that
@@ -19,7 +20,8 @@ import java.util.function.ObjLongConsumer;
  * <p>The random numbers are seeded by the item and by a counter that is saved with the value.
  */
 public final class TopKValue extends Sketch {
-  public static final ObjectType TYPE = new ObjectType("TopK-TYPE", 0, RedisModule.BLOOM, TopKValue::load);
+  public static final ObjectType TYPE =
+      new ObjectType("TopK-TYPE", 0, RedisModule.BLOOM, TopKValue::load);
 
   public static final int K_MAX = 1 << 30;
 
@@ -47,11 +49,16 @@ public final class TopKValue extends Sketch {
   }
 
   /**
+   * Creates an empty one.
+   *
    * @param decay above 0, at most 1
    */
   public static TopKValue create(int k, long width, long depth, double decay, Allowance allowance) {
     long length = length(width, depth);
-    return allowance.allocate(0, PagedBytes.heapBytes(length) + TopKHeap.bytes(k), () -> new TopKValue(width, depth, decay, new PagedBytes(length), new TopKHeap(k)));
+    return allowance.allocate(
+        0,
+        PagedBytes.heapBytes(length) + TopKHeap.bytes(k),
+        () -> new TopKValue(width, depth, decay, new PagedBytes(length), new TopKHeap(k)));
   }
 
   private static long length(long width, long depth) {
@@ -72,7 +79,10 @@ public final class TopKValue extends Sketch {
   public byte @Nullable [] add(byte[] a, int off, int len, int occurrences, Allowance allowance) {
     long fingerprint = fingerprint(a, off, len, allowance);
     allowance.requireSteps(depth * occurrences * STEPS_PER_DECAY);
-    byte[] copy = len > SHORT_ITEM_MAX ? allowance.allocate(bytes(), len, () -> Bytes.copy(a, off, len)) : null;
+    byte[] copy =
+        len > SHORT_ITEM_MAX
+            ? allowance.allocate(bytes(), len, () -> Bytes.copy(a, off, len))
+            : null;
     long seed = heap.tick() << Integer.SIZE | fingerprint;
     long most = 0;
     for (long row = 0; row < depth; row++) {
@@ -94,7 +104,8 @@ public final class TopKValue extends Sketch {
   }
 
   /** Returns the item's count in the bucket; 0 if another item keeps it. */
-  private long addToBucket(long at, long fingerprint, int occurrences, long seed, Allowance allowance) {
+  private long addToBucket(
+      long at, long fingerprint, int occurrences, long seed, Allowance allowance) {
     long count = buckets.word(at + 1);
     long left = occurrences;
     if (count > 0 && buckets.word(at) != fingerprint) {
@@ -147,7 +158,10 @@ public final class TopKValue extends Sketch {
     return heap.find(fingerprint(a, off, len, allowance), a, off, len, allowance) >= 0;
   }
 
-  /** An item's count in the buckets, which is seldom above the true one. As in Redis, it is 0 for a top item that has decayed below the least of them. */
+  /**
+   * An item's count in the buckets, which is seldom above the true one. As in Redis, it is 0 for a
+   * top item that has decayed below the least of them.
+   */
   public long estimate(byte[] a, int off, int len, Allowance allowance) {
     long fingerprint = fingerprint(a, off, len, allowance);
     long most = 0;
@@ -155,7 +169,8 @@ public final class TopKValue extends Sketch {
       long at = 2 * CountMinValue.cell(row, width, a, off, len);
       most = Math.max(most, buckets.word(at) == fingerprint ? buckets.word(at + 1) : 0);
     }
-    boolean hasDecayed = most < heap.count(0) && heap.find(fingerprint, a, off, len, allowance) >= 0;
+    boolean hasDecayed =
+        most < heap.count(0) && heap.find(fingerprint, a, off, len, allowance) >= 0;
     return hasDecayed ? 0 : most;
   }
 
@@ -217,6 +232,7 @@ public final class TopKValue extends Sketch {
     check(width > 0 && depth > 0 && decay > 0 && decay <= 1, "width, depth or decay");
     Allowance allowance = Allowance.ofBytes(bytesMax);
     PagedBytes buckets = PagedBytes.load(in, length(width, depth), 0, allowance);
-    return new TopKValue(width, depth, decay, buckets, TopKHeap.load(in, k, buckets.heapBytes(), allowance));
+    return new TopKValue(
+        width, depth, decay, buckets, TopKHeap.load(in, k, buckets.heapBytes(), allowance));
   }
 }

@@ -32,7 +32,10 @@ public final class BeforeImage {
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     imageEntry.load(record, 0, of.element());
     value = of.isObject() ? partition.object(of).capture() : null;
-    this.bytes = bytes + captureBytes(partition, of) + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
+    this.bytes =
+        bytes
+            + captureBytes(partition, of)
+            + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
   private static long captureBytes(Partition partition, Entry entry) {

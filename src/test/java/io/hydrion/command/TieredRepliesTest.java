@@ -21,6 +21,8 @@ class TieredRepliesTest extends RecordedRepliesTest {
   @Override
   boolean runs(Transcript.Section section) {
     // A value of 512 MB takes longer than the transcripts wait for a reply.
-    return !section.title().equals("numbers: BITFIELD SET offset");
+    return !section.title().equals("numbers: BITFIELD SET offset")
+        // Saving a t-digest sorts its nodes, which TDIGEST.INFO shows.
+        && !section.title().equals("nodes after merging");
   }
 }

@@ -251,6 +251,31 @@ class ConsoleTest {
   }
 
   @Test
+  void sketches_areDescribed_andAnswerQuestions() {
+    call("BF.ADD", "seen", "apple");
+    call("CF.ADD", "stock", "apple");
+    call("CMS.INITBYDIM", "sales", "321", "2");
+    call("CMS.INCRBY", "sales", "apple", "7");
+    call("TOPK.RESERVE", "best", "2");
+    call("TOPK.ADD", "best", "pear");
+    call("TDIGEST.CREATE", "prices");
+    call("TDIGEST.ADD", "prices", "1", "123.5");
+    open("keys");
+    askSketch("seen", "Capacity", "apple", "Probably added");
+    askSketch("stock", "Bucket size", "plum", "Not in the filter");
+    askSketch("sales", "321", "apple", "at most 7");
+    askSketch("best", "pear", "pear", "about 1");
+    askSketch("prices", "123.5", "2", "below it: 0.5");
+  }
+
+  private void askSketch(String key, String shown, String item, String answer) {
+    showKey(key);
+    browser.sees(shown);
+    browser.type("Ask about", item);
+    browser.sees(answer);
+  }
+
+  @Test
   void eachType_isShownInPages_andChanged() {
     IntStream.range(0, 101).forEach(i -> call("ZADD", "zset", "" + i, "m" + i));
     call("SADD", "set", "only");

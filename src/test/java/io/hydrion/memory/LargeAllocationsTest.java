@@ -95,6 +95,21 @@ class LargeAllocationsTest extends CommandTest {
   }
 
   @Test
+  void sketches_askTheHeap() throws IOException {
+    String uses =
+        """
+        BF.RESERVE b 0.01 3000000; BF.ADD b @; BF.MEXISTS b @; BF.SCANDUMP b 1; BF.LOADCHUNK b 4000000 @
+        CF.RESERVE c 4000000; CF.ADD c @; CF.DEL c @; CMS.INITBYDIM m 1000000 1; CMS.INCRBY m @ 1
+        CMS.MERGE m 1 m; TOPK.RESERVE k 1; TOPK.ADD k @; TOPK.LIST k; DUMP k; DUMP b; COPY b b2
+        CL.THROTTLE @ 1 1 1; DEL @; DEBUG DIGEST; DEBUG RELOAD; TOPK.RESERVE w 800000; COPY w w2
+        TDIGEST.CREATE t COMPRESSION 100000000; TDIGEST.ADD t 1 2 3 4
+        """
+            + "TDIGEST.MERGE t 9 t t t t t t t t t; ".repeat(5)
+            + "COPY t t2";
+    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+  }
+
+  @Test
   void tables_askTheHeap() throws IOException {
     assertThatAllAsk(directory, this::useTables);
   }

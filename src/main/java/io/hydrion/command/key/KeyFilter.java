@@ -11,7 +11,6 @@ import io.hydrion.util.NameBatch;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /** Selects the keys of a scan that match a pattern, have a type and have not expired. */
 final class KeyFilter implements Partition.Visitor {
@@ -52,7 +51,7 @@ final class KeyFilter implements Partition.Visitor {
   /** Selects keys of the type with this name, ignoring case. */
   void type(String name) {
     hasType = true;
-    type = name.toLowerCase(Locale.ROOT);
+    type = name;
   }
 
   /** Selects keys in a range of slots. */

@@ -1,64 +1,142 @@
 package io.hydrion.command.sketch;
 
-import java.io.IOException;
-import io.hydrion.execution.Request;
-import java.util.Locale;
-import io.hydrion.store.Partition;
-import java.util.List;
-import java.util.function.IntFunction;
-import io.hydrion.sketch.CuckooValue;
-import io.hydrion.sketch.Allowance;
-import io.hydrion.protocol.RespWriter;
-import io.hydrion.config.Directive;
-import io.hydrion.config.Settings;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.execution.CommandDefinition;
-import java.nio.ByteBuffer;
-import io.hydrion.store.Entry;
-import io.hydrion.sketch.ScalableFilter.Addition;
-import static io.hydrion.config.Directives.CF_MAX_EXPANSIONS;
-import static io.hydrion.config.Directives.CF_EXPANSION_FACTOR;
-import static io.hydrion.config.Directives.CF_MAX_ITERATIONS;
-import static io.hydrion.config.Directives.CF_INITIAL_SIZE;
-import static io.hydrion.config.Directives.CF_BUCKET_SIZE;
-import static io.hydrion.execution.CommandDefinition.row;
-import static io.hydrion.commandspec.CommandFlags.FAST;
-import static io.hydrion.command.sketch.FilterAccess.valueAfter;
-import static io.hydrion.command.sketch.FilterAccess.HEADER_CURSOR;
-import static io.hydrion.command.sketch.FilterAccess.CAPACITY_MAX;
 import static io.hydrion.command.sketch.FilterAccess.BAD_CAPACITY;
-import static io.hydrion.command.sketch.FilterAccess.UNKNOWN_OPTION;
+import static io.hydrion.command.sketch.FilterAccess.CAPACITY_MAX;
 import static io.hydrion.command.sketch.FilterAccess.EXISTS;
+import static io.hydrion.command.sketch.FilterAccess.HEADER_CURSOR;
 import static io.hydrion.command.sketch.FilterAccess.NOT_FOUND;
+import static io.hydrion.command.sketch.FilterAccess.UNKNOWN_OPTION;
+import static io.hydrion.command.sketch.FilterAccess.valueAfter;
+import static io.hydrion.command.sketch.SketchAccess.GROWS;
+import static io.hydrion.command.sketch.SketchAccess.READS;
+import static io.hydrion.command.sketch.SketchAccess.SINCE;
+import static io.hydrion.command.sketch.SketchAccess.WRITES;
+import static io.hydrion.command.sketch.SketchAccess.allowance;
+import static io.hydrion.command.sketch.SketchAccess.bounded;
+import static io.hydrion.command.sketch.SketchAccess.existing;
 import static io.hydrion.command.sketch.SketchAccess.field;
 import static io.hydrion.command.sketch.SketchAccess.indexOf;
 import static io.hydrion.command.sketch.SketchAccess.integer;
-import static io.hydrion.command.sketch.SketchAccess.existing;
-import static io.hydrion.command.sketch.SketchAccess.requireArity;
 import static io.hydrion.command.sketch.SketchAccess.require;
-import static io.hydrion.command.sketch.SketchAccess.allowance;
-import static io.hydrion.command.sketch.SketchAccess.bounded;
-import static io.hydrion.command.sketch.SketchAccess.GROWS;
-import static io.hydrion.command.sketch.SketchAccess.WRITES;
-import static io.hydrion.command.sketch.SketchAccess.READS;
-import static io.hydrion.command.sketch.SketchAccess.SINCE;
+import static io.hydrion.command.sketch.SketchAccess.requireArity;
+import static io.hydrion.commandspec.CommandFlags.FAST;
+import static io.hydrion.config.Directives.CF_BUCKET_SIZE;
+import static io.hydrion.config.Directives.CF_EXPANSION_FACTOR;
+import static io.hydrion.config.Directives.CF_INITIAL_SIZE;
+import static io.hydrion.config.Directives.CF_MAX_EXPANSIONS;
+import static io.hydrion.config.Directives.CF_MAX_ITERATIONS;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.sketch.Allowance;
+import io.hydrion.sketch.CuckooValue;
+import io.hydrion.sketch.ScalableFilter.Addition;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.IntFunction;
+
 /** Cuckoo filters: like Bloom filters, but items can be counted and removed. */
 public final class CuckooCommands {
-  public static final List<CommandDefinition> TABLE = List.of(
-row("CF.RESERVE", -3, "cuckoo", SINCE, GROWS, "key capacity:integer [BUCKETSIZE size:integer] [MAXITERATIONS iterations:integer] [EXPANSION expansion:integer]").keys(1, 1, 1, "RW INSERT").complexity("O(N), N = capacity").summary("Creates an empty cuckoo filter.").run(bounded(CuckooCommands::reserve)),
-row("CF.ADD", 3, "cuckoo", SINCE, GROWS, "key item").keys(1, 1, 1, "RW INSERT").complexity("O(K), K = sub-filters + iterations").summary("Adds an item to a cuckoo filter.").run(bounded((request, out) -> add(request, out, false))),
-row("CF.ADDNX", 3, "cuckoo", SINCE, GROWS, "key item").keys(1, 1, 1, "RW ACCESS INSERT").complexity("O(K), K = sub-filters + iterations").summary("Adds an item to a cuckoo filter unless it seems to be there.").run(bounded((request, out) -> add(request, out, true))),
-row("CF.INSERT", -4, "cuckoo", SINCE, GROWS, "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]").keys(1, 1, 1, "RW INSERT").complexity("O(N * K), N = items, K = sub-filters + iterations").summary("Adds items to a cuckoo filter.").run(bounded((request, out) -> insert(request, out, false))),
-row("CF.INSERTNX", -4, "cuckoo", SINCE, GROWS, "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]").keys(1, 1, 1, "RW ACCESS INSERT").complexity("O(N * K), N = items, K = sub-filters + iterations").summary("Adds items to a cuckoo filter unless they seem to be there.").run(bounded((request, out) -> insert(request, out, true))),
-row("CF.EXISTS", 3, "cuckoo", SINCE, READS, "key item").keys(1, 1, 1, "RO ACCESS").complexity("O(K), K = sub-filters").summary("Tells whether an item may be in a cuckoo filter.").run(bounded(CuckooCommands::exists)),
-row("CF.MEXISTS", -3, "cuckoo", SINCE, READS, "key item [item ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * K), N = items, K = sub-filters").summary("Tells which items may be in a cuckoo filter.").run(bounded(CuckooCommands::exists)),
-row("CF.COUNT", 3, "cuckoo", SINCE, READS, "key item").keys(1, 1, 1, "RO ACCESS").complexity("O(K), K = sub-filters").summary("Estimates how often an item is in a cuckoo filter.").run(bounded(CuckooCommands::count)),
-row("CF.DEL", 3, "cuckoo", SINCE, WRITES, "key item").keys(1, 1, 1, "RW ACCESS DELETE").complexity("O(K), K = sub-filters; now and then as CF.COMPACT").summary("Removes an item from a cuckoo filter once.").run(bounded(CuckooCommands::delete)),
-row("CF.COMPACT", 2, "cuckoo", SINCE, WRITES, "key").keys(1, 1, 1, "RW UPDATE").complexity("O(N), N = capacity").summary("Frees the sub-filters that a cuckoo filter no longer needs.").run(bounded(CuckooCommands::compact)),
-row("CF.INFO", 2, "cuckoo", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO").complexity("O(1)").summary("Describes a cuckoo filter.").run(bounded(CuckooCommands::info)),
-row("CF.DEBUG", 2, "cuckoo", SINCE, READS, "key").keys(1, 1, 1, "RO").complexity("O(1)").summary("Describes a cuckoo filter in one line.").run(bounded(CuckooCommands::debug)),
-row("CF.SCANDUMP", 3, "cuckoo", SINCE, READS, "key cursor").keys(1, 1, 1, "RO ACCESS").complexity("O(N), N = bytes returned").summary("Returns the next chunk of a cuckoo filter.").run(bounded(CuckooCommands::scanDump)),
-row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, "RW UPDATE").complexity("O(N), N = bytes restored").summary("Restores a chunk of a cuckoo filter.").run(bounded(CuckooCommands::loadChunk)));
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "CF.RESERVE",
+                  -3,
+                  "cuckoo",
+                  SINCE,
+                  GROWS,
+                  "key capacity:integer [BUCKETSIZE size:integer] [MAXITERATIONS"
+                      + " iterations:integer] [EXPANSION expansion:integer]")
+              .keys(1, 1, 1, "RW INSERT")
+              .complexity("O(N), N = capacity")
+              .summary("Creates an empty cuckoo filter.")
+              .run(bounded(CuckooCommands::reserve)),
+          row("CF.ADD", 3, "cuckoo", SINCE, GROWS, "key item")
+              .keys(1, 1, 1, "RW INSERT")
+              .complexity("O(K), K = sub-filters + iterations")
+              .summary("Adds an item to a cuckoo filter.")
+              .run(bounded((request, out) -> add(request, out, false))),
+          row("CF.ADDNX", 3, "cuckoo", SINCE, GROWS, "key item")
+              .keys(1, 1, 1, "RW ACCESS INSERT")
+              .complexity("O(K), K = sub-filters + iterations")
+              .summary("Adds an item to a cuckoo filter unless it seems to be there.")
+              .run(bounded((request, out) -> add(request, out, true))),
+          row(
+                  "CF.INSERT",
+                  -4,
+                  "cuckoo",
+                  SINCE,
+                  GROWS,
+                  "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
+              .keys(1, 1, 1, "RW INSERT")
+              .complexity("O(N * K), N = items, K = sub-filters + iterations")
+              .summary("Adds items to a cuckoo filter.")
+              .run(bounded((request, out) -> insert(request, out, false))),
+          row(
+                  "CF.INSERTNX",
+                  -4,
+                  "cuckoo",
+                  SINCE,
+                  GROWS,
+                  "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
+              .keys(1, 1, 1, "RW ACCESS INSERT")
+              .complexity("O(N * K), N = items, K = sub-filters + iterations")
+              .summary("Adds items to a cuckoo filter unless they seem to be there.")
+              .run(bounded((request, out) -> insert(request, out, true))),
+          row("CF.EXISTS", 3, "cuckoo", SINCE, READS, "key item")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(K), K = sub-filters")
+              .summary("Tells whether an item may be in a cuckoo filter.")
+              .run(bounded(CuckooCommands::exists)),
+          row("CF.MEXISTS", -3, "cuckoo", SINCE, READS, "key item [item ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * K), N = items, K = sub-filters")
+              .summary("Tells which items may be in a cuckoo filter.")
+              .run(bounded(CuckooCommands::exists)),
+          row("CF.COUNT", 3, "cuckoo", SINCE, READS, "key item")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(K), K = sub-filters")
+              .summary("Estimates how often an item is in a cuckoo filter.")
+              .run(bounded(CuckooCommands::count)),
+          row("CF.DEL", 3, "cuckoo", SINCE, WRITES, "key item")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .complexity("O(K), K = sub-filters; now and then as CF.COMPACT")
+              .summary("Removes an item from a cuckoo filter once.")
+              .run(bounded(CuckooCommands::delete)),
+          row("CF.COMPACT", 2, "cuckoo", SINCE, WRITES, "key")
+              .keys(1, 1, 1, "RW UPDATE")
+              .complexity("O(N), N = capacity")
+              .summary("Frees the sub-filters that a cuckoo filter no longer needs.")
+              .run(bounded(CuckooCommands::compact)),
+          row("CF.INFO", 2, "cuckoo", SINCE, READS | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .complexity("O(1)")
+              .summary("Describes a cuckoo filter.")
+              .run(bounded(CuckooCommands::info)),
+          row("CF.DEBUG", 2, "cuckoo", SINCE, READS, "key")
+              .keys(1, 1, 1, "RO")
+              .complexity("O(1)")
+              .summary("Describes a cuckoo filter in one line.")
+              .run(bounded(CuckooCommands::debug)),
+          row("CF.SCANDUMP", 3, "cuckoo", SINCE, READS, "key cursor")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N), N = bytes returned")
+              .summary("Returns the next chunk of a cuckoo filter.")
+              .run(bounded(CuckooCommands::scanDump)),
+          row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data")
+              .keys(1, 1, 1, "RW UPDATE")
+              .complexity("O(N), N = bytes restored")
+              .summary("Restores a chunk of a cuckoo filter.")
+              .run(bounded(CuckooCommands::loadChunk)));
 
   private static final String BAD_CURSOR = "Invalid position";
 
@@ -74,32 +152,41 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
     int kicksMax = option(request, "MAXITERATIONS", 1, CuckooValue.KICKS_MAX, CF_MAX_ITERATIONS);
     int bucketSize = option(request, "BUCKETSIZE", 1, CuckooValue.BUCKET_SIZE_MAX, CF_BUCKET_SIZE);
     int expansion = option(request, "EXPANSION", 0, CuckooValue.EXPANSION_MAX, CF_EXPANSION_FACTOR);
-    require(capacity >= 2L * bucketSize && capacity <= CAPACITY_MAX, "Capacity must be in the range [2 * BUCKETSIZE, " + CAPACITY_MAX + "]");
+    require(
+        capacity >= 2L * bucketSize && capacity <= CAPACITY_MAX,
+        "Capacity must be in the range [2 * BUCKETSIZE, " + CAPACITY_MAX + "]");
     Entry entry = request.writeKey(1);
     require(request.db().object(entry, CuckooValue.class) == null, EXISTS);
     create(request, entry, capacity, bucketSize, kicksMax, expansion);
     out.ok();
   }
 
-  private static int option(Request request, String name, int min, int max, Directive<Integer> byDefault) {
+  private static int option(
+      Request request, String name, int min, int max, Directive<Integer> byDefault) {
     int at = indexOf(request, 3, name.toLowerCase(Locale.ROOT));
     if (at < 0) {
       return request.settings().get(byDefault);
     }
     String outside = name + ": value must be in the range [" + min + ", " + max + "]";
-    return (int) integer(request, valueAfter(request, at), min, max, "Couldn't parse " + name, outside);
+    return (int)
+        integer(request, valueAfter(request, at), min, max, "Couldn't parse " + name, outside);
   }
 
-  private static void create(Request request, Entry entry, long capacity, int bucketSize, int kicksMax, int expansion) {
-    CuckooValue filter = CuckooValue.create(capacity, bucketSize, kicksMax, expansion, allowance(request));
+  private static void create(
+      Request request, Entry entry, long capacity, int bucketSize, int kicksMax, int expansion) {
+    CuckooValue filter =
+        CuckooValue.create(capacity, bucketSize, kicksMax, expansion, allowance(request));
     FilterAccess.storeNew(request, entry, filter, "CF.LOADCHUNK");
   }
 
   private static void add(Request request, RespWriter out, boolean onlyNew) {
-    addFrom(request, 2, request.settings().get(CF_INITIAL_SIZE), true, onlyNew).reply(out, outcome -> {
-      require(outcome != Addition.FULL, "Filter is full");
-      out.bool(outcome == Addition.ADDED);
-    });
+    addFrom(request, 2, request.settings().get(CF_INITIAL_SIZE), true, onlyNew)
+        .reply(
+            out,
+            outcome -> {
+              require(outcome != Addition.FULL, "Filter is full");
+              out.bool(outcome == Addition.ADDED);
+            });
   }
 
   private static void insert(Request request, RespWriter out, boolean onlyNew) {
@@ -110,33 +197,59 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
       if (request.is(i, "capacity")) {
         long min = 2L * request.settings().get(CF_BUCKET_SIZE);
         String outside = "Capacity must be in the range [cf-bucket-size * 2, " + CAPACITY_MAX + "]";
-        capacity = integer(request, valueAfter(request, i++), min, CAPACITY_MAX, BAD_CAPACITY, outside);
+        capacity =
+            integer(request, valueAfter(request, i++), min, CAPACITY_MAX, BAD_CAPACITY, outside);
       } else {
         require(request.is(i, "nocreate"), UNKNOWN_OPTION);
         mayCreate = false;
       }
     }
-    addFrom(request, valueAfter(request, i), capacity, mayCreate, onlyNew).reply(out, outcome -> {
-      if (out.isResp3() && !onlyNew) {
-        out.bool(outcome == Addition.ADDED);
-      } else {
-        out.integer(switch (outcome) { case ADDED -> 1; case PRESENT -> 0; case FULL -> -1; });
-      }
-    });
+    addFrom(request, valueAfter(request, i), capacity, mayCreate, onlyNew)
+        .reply(
+            out,
+            outcome -> {
+              if (out.isResp3() && !onlyNew) {
+                out.bool(outcome == Addition.ADDED);
+              } else {
+                out.integer(
+                    switch (outcome) {
+                      case ADDED -> 1;
+                      case PRESENT -> 0;
+                      case FULL -> -1;
+                    });
+              }
+            });
   }
 
-  private static ItemBatch<Addition> addFrom(Request request, int first, long capacity, boolean mayCreate, boolean onlyNew) {
+  private static ItemBatch<Addition> addFrom(
+      Request request, int first, long capacity, boolean mayCreate, boolean onlyNew) {
     ItemBatch<Addition> batch = new ItemBatch<>(request, first, 1);
     Settings settings = request.settings();
     Entry entry = request.writeKey(1);
     if (mayCreate && !entry.exists()) {
-      create(request, entry, capacity, settings.get(CF_BUCKET_SIZE), settings.get(CF_MAX_ITERATIONS), settings.get(CF_EXPANSION_FACTOR));
+      create(
+          request,
+          entry,
+          capacity,
+          settings.get(CF_BUCKET_SIZE),
+          settings.get(CF_MAX_ITERATIONS),
+          settings.get(CF_EXPANSION_FACTOR));
     }
     CuckooValue filter = existing(request, entry, CuckooValue.class, NOT_FOUND);
-    require(filter.subFilterCount() < settings.get(CF_MAX_EXPANSIONS) || request.isReplaying(), "Maximum expansions reached");
+    require(
+        filter.subFilterCount() < settings.get(CF_MAX_EXPANSIONS) || request.isReplaying(),
+        "Maximum expansions reached");
     Allowance allowance = allowance(request);
-    IntFunction<Addition> add = i -> onlyNew && filter.mayContain(request.bytes(), request.offset(i), request.length(i), allowance) ? Addition.PRESENT : filter.add(request.bytes(), request.offset(i), request.length(i), allowance);
-    return batch.add(entry, add, Addition.ADDED::equals).logAs(onlyNew ? "CF.INSERTNX" : "CF.INSERT", "ITEMS");
+    IntFunction<Addition> add =
+        i ->
+            onlyNew
+                    && filter.mayContain(
+                        request.bytes(), request.offset(i), request.length(i), allowance)
+                ? Addition.PRESENT
+                : filter.add(request.bytes(), request.offset(i), request.length(i), allowance);
+    return batch
+        .add(entry, add, Addition.ADDED::equals)
+        .logAs(onlyNew ? "CF.INSERTNX" : "CF.INSERT", "ITEMS");
   }
 
   private static void exists(Request request, RespWriter out) {
@@ -145,7 +258,11 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
 
   private static void count(Request request, RespWriter out) {
     CuckooValue filter = FilterAccess.orNull(request, request.readKey(1), CuckooValue.class);
-    out.integer(filter == null ? 0 : filter.count(request.bytes(), request.offset(2), request.length(2), allowance(request)));
+    out.integer(
+        filter == null
+            ? 0
+            : filter.count(
+                request.bytes(), request.offset(2), request.length(2), allowance(request)));
   }
 
   private static void delete(Request request, RespWriter out) {
@@ -154,7 +271,8 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
     if (filter == null) {
       throw new CommandError("Not found");
     }
-    boolean isRemoved = filter.remove(request.bytes(), request.offset(2), request.length(2), allowance(request));
+    boolean isRemoved =
+        filter.remove(request.bytes(), request.offset(2), request.length(2), allowance(request));
     if (isRemoved) {
       request.db().changedObject(entry);
     }
@@ -187,7 +305,16 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
 
   private static void debug(Request request, RespWriter out) {
     CuckooValue filter = read(request);
-    out.bulk("bktsize:%s buckets:%s items:%s deletes:%s filters:%s max_iterations:%s expansion:%s".formatted(filter.bucketSize(), filter.firstBuckets(), filter.size(), filter.deletions(), filter.subFilterCount(), filter.kicksMax(), filter.expansion()));
+    out.bulk(
+        "bktsize:%s buckets:%s items:%s deletes:%s filters:%s max_iterations:%s expansion:%s"
+            .formatted(
+                filter.bucketSize(),
+                filter.firstBuckets(),
+                filter.size(),
+                filter.deletions(),
+                filter.subFilterCount(),
+                filter.kicksMax(),
+                filter.expansion()));
   }
 
   private static void scanDump(Request request, RespWriter out) {
@@ -208,7 +335,9 @@ row("CF.LOADCHUNK", 4, "cuckoo", SINCE, GROWS, "key cursor data").keys(1, 1, 1, 
     if (cursor == HEADER_CURSOR) {
       require(request.db().object(entry, CuckooValue.class) == null, EXISTS);
       try {
-        request.db().setObject(entry, CuckooValue.ofHeader(chunk, allowance(request)), Partition.NEVER);
+        request
+            .db()
+            .setObject(entry, CuckooValue.ofHeader(chunk, allowance(request)), Partition.NEVER);
       } catch (IOException invalid) {
         throw new CommandError("Invalid header");
       }

@@ -1,17 +1,19 @@
 package io.hydrion.command.sketch;
 
-import org.jspecify.annotations.Nullable;
-import io.hydrion.store.Partition;
-import io.hydrion.sketch.Allowance;
-import io.hydrion.protocol.RespWriter;
-import io.hydrion.execution.Request;
-import java.util.function.IntPredicate;
-import io.hydrion.sketch.ScalableFilter;
-import java.nio.ByteBuffer;
-import io.hydrion.store.Entry;
+import static io.hydrion.command.sketch.SketchAccess.allowance;
 import static io.hydrion.command.sketch.SketchAccess.replyEach;
 import static io.hydrion.command.sketch.SketchAccess.requireArity;
-import static io.hydrion.command.sketch.SketchAccess.allowance;
+
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.sketch.Allowance;
+import io.hydrion.sketch.ScalableFilter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.nio.ByteBuffer;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
 /** What the commands of Bloom and cuckoo filters have in common. */
 final class FilterAccess {
   static final String NOT_FOUND = "ERR not found";
@@ -26,22 +28,33 @@ final class FilterAccess {
   private FilterAccess() {}
 
   /** The filter at a key that has been looked up; null also for another type. */
-  static <T extends ScalableFilter> @Nullable T orNull(Request request, Entry entry, Class<T> type) {
-    Object value = entry.exists() && entry.isObject() ? request.db().partition(entry).object(entry) : null;
+  static <T extends ScalableFilter> @Nullable T orNull(
+      Request request, Entry entry, Class<T> type) {
+    Object value =
+        entry.exists() && entry.isObject() ? request.db().partition(entry).object(entry) : null;
     return type.isInstance(value) ? type.cast(value) : null;
   }
 
   /** Stores a new filter. Its header is logged, since directives may differ where that is read. */
   static void storeNew(Request request, Entry entry, ScalableFilter filter, String loadCommand) {
     request.db().setObject(entry, filter, Partition.NEVER);
-    request.effect(4).word(loadCommand).argument(request, 1).number(HEADER_CURSOR).bytes(filter.header());
+    request
+        .effect(4)
+        .word(loadCommand)
+        .argument(request, 1)
+        .number(HEADER_CURSOR)
+        .bytes(filter.header());
   }
 
   /** EXISTS and MEXISTS. */
   static void exists(Request request, RespWriter out, Class<? extends ScalableFilter> type) {
     ScalableFilter filter = orNull(request, request.readKey(1), type);
     Allowance allowance = allowance(request);
-    IntPredicate isThere = i -> filter != null && filter.mayContain(request.bytes(), request.offset(i), request.length(i), allowance);
+    IntPredicate isThere =
+        i ->
+            filter != null
+                && filter.mayContain(
+                    request.bytes(), request.offset(i), request.length(i), allowance);
     if (request.command().arity() > 0) {
       out.bool(isThere.test(2));
     } else {

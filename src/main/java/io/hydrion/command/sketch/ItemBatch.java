@@ -1,20 +1,21 @@
 package io.hydrion.command.sketch;
 
+import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import org.jspecify.annotations.Nullable;
-import java.util.List;
-import java.util.function.IntFunction;
-import io.hydrion.store.arena.Copies;
-import java.util.ArrayList;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.sketch.Allowance;
-import java.util.function.Consumer;
-import java.util.function.Predicate;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.protocol.Errors;
-import io.hydrion.execution.Effects;
 import io.hydrion.store.Entry;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.store.arena.StoreFullException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Adds the items of a command one by one, up to the first that fails. Only those before it are
  * logged, and its error is the last element of the reply.

@@ -1,23 +1,24 @@
 package io.hydrion.command.sketch;
 
-import io.hydrion.execution.Request;
-import java.util.stream.IntStream;
-import io.hydrion.store.arena.Copies;
-import java.util.Arrays;
 import io.hydrion.command.MemoryCheck;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.sketch.Allowance;
-import io.hydrion.execution.CommandHandler;
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.util.text.DoubleText;
 import io.hydrion.sketch.Sketch;
-import io.hydrion.protocol.CommandError;
-import java.util.function.LongConsumer;
-import io.hydrion.protocol.Errors;
-import io.hydrion.store.NamedStore;
 import io.hydrion.store.Entry;
-import java.util.function.IntToLongFunction;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.arena.Copies;
+import io.hydrion.util.text.DoubleText;
+import java.util.Arrays;
 import java.util.function.IntConsumer;
+import java.util.function.IntToLongFunction;
+import java.util.function.LongConsumer;
+import java.util.stream.IntStream;
+
 /** How the commands of this package get at their arguments, their values and their limits. */
 final class SketchAccess {
   /** The first version of Redis that includes these commands. */
@@ -52,15 +53,17 @@ final class SketchAccess {
     if (request.isReplaying()) {
       return Allowance.ofBytes(Long.MAX_VALUE);
     }
-    return new Allowance(STEPS_FREE + STEPS_PER_BYTE * request.byteCount(), (bytes, more) -> {
-      require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
-      NamedStore store = request.keyspace().stores().of(request.db().index());
-      if (store != null && !store.canHold(bytes + more)) {
-        store.count(NamedStore.Count.REJECTED_WRITES);
-        throw new CommandError(store.tooLarge());
-      }
-      MemoryCheck.forValue(request, more);
-    });
+    return new Allowance(
+        STEPS_FREE + STEPS_PER_BYTE * request.byteCount(),
+        (bytes, more) -> {
+          require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
+          NamedStore store = request.keyspace().stores().of(request.db().index());
+          if (store != null && !store.canHold(bytes + more)) {
+            store.count(NamedStore.Count.REJECTED_WRITES);
+            throw new CommandError(store.tooLarge());
+          }
+          MemoryCheck.forValue(request, more);
+        });
   }
 
   static void require(boolean holds, String error) {
@@ -76,7 +79,8 @@ final class SketchAccess {
   }
 
   /** The value at a key that has been looked up, and that must exist. */
-  static <T extends Sketch> T existing(Request request, Entry entry, Class<T> type, String missing) {
+  static <T extends Sketch> T existing(
+      Request request, Entry entry, Class<T> type, String missing) {
     T value = request.db().object(entry, type);
     if (value == null) {
       throw new CommandError(missing);
@@ -117,7 +121,10 @@ final class SketchAccess {
 
   /** The position of a word among the arguments from one on; -1: none. */
   static int indexOf(Request request, int from, String word) {
-    return IntStream.range(from, request.argc()).filter(i -> request.is(i, word)).findFirst().orElse(-1);
+    return IntStream.range(from, request.argc())
+        .filter(i -> request.is(i, word))
+        .findFirst()
+        .orElse(-1);
   }
 
   /** Replies an array with an element for each argument after the key. */
@@ -129,7 +136,8 @@ final class SketchAccess {
   }
 
   /** As above, where an element may fail: no part of the reply has been sent then. */
-  static void replyEach(Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
+  static void replyEach(
+      Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
     int count = request.argc() - 2;
     long[] answers = Copies.make((long) Long.BYTES * count, () -> new long[count]);
     Arrays.setAll(answers, i -> answer.applyAsLong(i + 2));

@@ -1,50 +1,123 @@
 package io.hydrion.command.sketch;
 
-import io.hydrion.execution.Request;
-import java.util.List;
-import io.hydrion.store.Partition;
-import io.hydrion.store.arena.Copies;
-import java.util.ArrayList;
-import io.hydrion.commandspec.KeySpec;
-import java.util.Arrays;
-import io.hydrion.sketch.Allowance;
-import io.hydrion.protocol.RespWriter;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.execution.CommandDefinition;
-import io.hydrion.sketch.TDigestValue;
-import io.hydrion.store.Entry;
-import static io.hydrion.execution.CommandDefinition.row;
-import static io.hydrion.commandspec.CommandFlags.FAST;
-import static io.hydrion.command.sketch.SketchAccess.field;
-import static io.hydrion.command.sketch.SketchAccess.replyEach;
-import static io.hydrion.command.sketch.SketchAccess.real;
-import static io.hydrion.command.sketch.SketchAccess.integer;
-import static io.hydrion.command.sketch.SketchAccess.source;
-import static io.hydrion.command.sketch.SketchAccess.existing;
-import static io.hydrion.command.sketch.SketchAccess.requireArity;
-import static io.hydrion.command.sketch.SketchAccess.require;
-import static io.hydrion.command.sketch.SketchAccess.allowance;
-import static io.hydrion.command.sketch.SketchAccess.bounded;
 import static io.hydrion.command.sketch.SketchAccess.GROWS;
 import static io.hydrion.command.sketch.SketchAccess.READS;
 import static io.hydrion.command.sketch.SketchAccess.SINCE;
+import static io.hydrion.command.sketch.SketchAccess.allowance;
+import static io.hydrion.command.sketch.SketchAccess.bounded;
+import static io.hydrion.command.sketch.SketchAccess.existing;
+import static io.hydrion.command.sketch.SketchAccess.field;
+import static io.hydrion.command.sketch.SketchAccess.integer;
+import static io.hydrion.command.sketch.SketchAccess.real;
+import static io.hydrion.command.sketch.SketchAccess.replyEach;
+import static io.hydrion.command.sketch.SketchAccess.require;
+import static io.hydrion.command.sketch.SketchAccess.requireArity;
+import static io.hydrion.command.sketch.SketchAccess.source;
+import static io.hydrion.commandspec.CommandFlags.FAST;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.sketch.Allowance;
+import io.hydrion.sketch.TDigestValue;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.arena.Copies;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
 /** T-digests: the quantiles and ranks of a stream of numbers. */
 public final class TDigestCommands {
-  public static final List<CommandDefinition> TABLE = List.of(
-row("TDIGEST.CREATE", -2, "tdigest", SINCE, GROWS | FAST, "key [COMPRESSION compression:integer]").keys(1, 1, 1, "RW INSERT").complexity("O(1)").summary("Creates an empty t-digest.").run(bounded(TDigestCommands::create)),
-row("TDIGEST.RESET", 2, "tdigest", SINCE, GROWS | FAST, "key").keys(1, 1, 1, "RW DELETE").complexity("O(1)").summary("Empties a t-digest.").run(bounded(TDigestCommands::reset)),
-row("TDIGEST.ADD", -3, "tdigest", SINCE, GROWS, "key value:double [value ...]").keys(1, 1, 1, "RW INSERT").complexity("O(N log C + C), N = values, C = compression").summary("Adds values to a t-digest.").run(bounded(TDigestCommands::add)),
-row("TDIGEST.MERGE", -4, "tdigest", SINCE, GROWS, "destination numkeys source [source ...] [COMPRESSION compression:integer] [OVERRIDE]").keys(1, 1, 1, "RW ACCESS UPDATE").keys(KeySpec.keyNum(2, "RO ACCESS")).complexity("O(N * C), N = sources, C = compression").summary("Merges t-digests and stores the result.").run(bounded(TDigestCommands::merge)),
-row("TDIGEST.MIN", 2, "tdigest", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO ACCESS").complexity("O(1)").summary("Returns the least value of a t-digest.").run(bounded((request, out) -> reply(out, read(request).min()))),
-row("TDIGEST.MAX", 2, "tdigest", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO ACCESS").complexity("O(1)").summary("Returns the greatest value of a t-digest.").run(bounded((request, out) -> reply(out, read(request).max()))),
-row("TDIGEST.QUANTILE", -3, "tdigest", SINCE, READS, "key quantile:double [quantile ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates quantiles of a t-digest.").run(bounded(TDigestCommands::quantile)),
-row("TDIGEST.CDF", -3, "tdigest", SINCE, READS, "key value:double [value ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates the fractions of a t-digest that lie below values.").run(bounded(TDigestCommands::cdf)),
-row("TDIGEST.RANK", -3, "tdigest", SINCE, READS, "key value:double [value ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates the ranks of values in a t-digest.").run(bounded((request, out) -> rank(request, out, false))),
-row("TDIGEST.REVRANK", -3, "tdigest", SINCE, READS, "key value:double [value ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates the ranks of values in a t-digest, from the top.").run(bounded((request, out) -> rank(request, out, true))),
-row("TDIGEST.BYRANK", -3, "tdigest", SINCE, READS, "key rank [rank ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates the values at ranks of a t-digest.").run(bounded((request, out) -> byRank(request, out, false))),
-row("TDIGEST.BYREVRANK", -3, "tdigest", SINCE, READS, "key rank [rank ...]").keys(1, 1, 1, "RO ACCESS").complexity("O(N * C), N = arguments, C = compression").summary("Estimates the values at ranks of a t-digest, from the top.").run(bounded((request, out) -> byRank(request, out, true))),
-row("TDIGEST.TRIMMED_MEAN", 4, "tdigest", SINCE, READS, "key low:double high:double").keys(1, 1, 1, "RO ACCESS").complexity("O(C), C = compression").summary("Estimates the mean of a t-digest between two quantiles.").run(bounded(TDigestCommands::trimmedMean)),
-row("TDIGEST.INFO", 2, "tdigest", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO").complexity("O(1)").summary("Describes a t-digest.").run(bounded(TDigestCommands::info)));
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "TDIGEST.CREATE",
+                  -2,
+                  "tdigest",
+                  SINCE,
+                  GROWS | FAST,
+                  "key [COMPRESSION compression:integer]")
+              .keys(1, 1, 1, "RW INSERT")
+              .complexity("O(1)")
+              .summary("Creates an empty t-digest.")
+              .run(bounded(TDigestCommands::create)),
+          row("TDIGEST.RESET", 2, "tdigest", SINCE, GROWS | FAST, "key")
+              .keys(1, 1, 1, "RW DELETE")
+              .complexity("O(1)")
+              .summary("Empties a t-digest.")
+              .run(bounded(TDigestCommands::reset)),
+          row("TDIGEST.ADD", -3, "tdigest", SINCE, GROWS, "key value:double [value ...]")
+              .keys(1, 1, 1, "RW INSERT")
+              .complexity("O(N log C + C), N = values, C = compression")
+              .summary("Adds values to a t-digest.")
+              .run(bounded(TDigestCommands::add)),
+          row(
+                  "TDIGEST.MERGE",
+                  -4,
+                  "tdigest",
+                  SINCE,
+                  GROWS,
+                  "destination numkeys source [source ...] [COMPRESSION compression:integer]"
+                      + " [OVERRIDE]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .keys(KeySpec.keyNum(2, "RO ACCESS"))
+              .complexity("O(N * C), N = sources, C = compression")
+              .summary("Merges t-digests and stores the result.")
+              .run(bounded(TDigestCommands::merge)),
+          row("TDIGEST.MIN", 2, "tdigest", SINCE, READS | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(1)")
+              .summary("Returns the least value of a t-digest.")
+              .run(bounded((request, out) -> reply(out, read(request).min()))),
+          row("TDIGEST.MAX", 2, "tdigest", SINCE, READS | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(1)")
+              .summary("Returns the greatest value of a t-digest.")
+              .run(bounded((request, out) -> reply(out, read(request).max()))),
+          row("TDIGEST.QUANTILE", -3, "tdigest", SINCE, READS, "key quantile:double [quantile ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates quantiles of a t-digest.")
+              .run(bounded(TDigestCommands::quantile)),
+          row("TDIGEST.CDF", -3, "tdigest", SINCE, READS, "key value:double [value ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates the fractions of a t-digest that lie below values.")
+              .run(bounded(TDigestCommands::cdf)),
+          row("TDIGEST.RANK", -3, "tdigest", SINCE, READS, "key value:double [value ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates the ranks of values in a t-digest.")
+              .run(bounded((request, out) -> rank(request, out, false))),
+          row("TDIGEST.REVRANK", -3, "tdigest", SINCE, READS, "key value:double [value ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates the ranks of values in a t-digest, from the top.")
+              .run(bounded((request, out) -> rank(request, out, true))),
+          row("TDIGEST.BYRANK", -3, "tdigest", SINCE, READS, "key rank [rank ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates the values at ranks of a t-digest.")
+              .run(bounded((request, out) -> byRank(request, out, false))),
+          row("TDIGEST.BYREVRANK", -3, "tdigest", SINCE, READS, "key rank [rank ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(N * C), N = arguments, C = compression")
+              .summary("Estimates the values at ranks of a t-digest, from the top.")
+              .run(bounded((request, out) -> byRank(request, out, true))),
+          row("TDIGEST.TRIMMED_MEAN", 4, "tdigest", SINCE, READS, "key low:double high:double")
+              .keys(1, 1, 1, "RO ACCESS")
+              .complexity("O(C), C = compression")
+              .summary("Estimates the mean of a t-digest between two quantiles.")
+              .run(bounded(TDigestCommands::trimmedMean)),
+          row("TDIGEST.INFO", 2, "tdigest", SINCE, READS | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .complexity("O(1)")
+              .summary("Describes a t-digest.")
+              .run(bounded(TDigestCommands::info)));
 
   private static final int COMPRESSION_DEFAULT = 100;
   private static final String ERR = "ERR T-Digest: ";
@@ -192,7 +265,18 @@ row("TDIGEST.INFO", 2, "tdigest", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO"
 
   private static void byRank(Request request, RespWriter out, boolean isReversed) {
     TDigestValue digest = read(request);
-    replyEach(request, out, i -> integer(request, i, 0, Long.MAX_VALUE, ERR + "error parsing rank", ERR + "rank needs to be non negative"), rank -> reply(out, valueAt(digest, rank, isReversed)));
+    replyEach(
+        request,
+        out,
+        i ->
+            integer(
+                request,
+                i,
+                0,
+                Long.MAX_VALUE,
+                ERR + "error parsing rank",
+                ERR + "rank needs to be non negative"),
+        rank -> reply(out, valueAt(digest, rank, isReversed)));
   }
 
   private static double valueAt(TDigestValue digest, long rank, boolean isReversed) {
@@ -209,7 +293,9 @@ row("TDIGEST.INFO", 2, "tdigest", SINCE, READS | FAST, "key").keys(1, 1, 1, "RO"
     TDigestValue digest = read(request);
     double low = real(request, 2, ERR + "error parsing low_cut_percentile");
     double high = real(request, 3, ERR + "error parsing high_cut_percentile");
-    require(Math.min(low, high) >= 0 && Math.max(low, high) <= 1, ERR + "low_cut_percentile and high_cut_percentile should be in [0,1]");
+    require(
+        Math.min(low, high) >= 0 && Math.max(low, high) <= 1,
+        ERR + "low_cut_percentile and high_cut_percentile should be in [0,1]");
     require(low < high, ERR + "low_cut_percentile should be lower than high_cut_percentile");
     reply(out, digest.trimmedMean(low, high));
   }

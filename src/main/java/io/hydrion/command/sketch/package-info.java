@@ -1,4 +1,7 @@
-/** The commands of probabilistic values: BF.*, CF.*, CMS.*, TOPK.* and TDIGEST.*. They have no state, and run under the locks of their keys. */
+/**
+ * The commands of probabilistic values: BF.*, CF.*, CMS.*, TOPK.* and TDIGEST.*. They have no
+ * state, and run under the locks of their keys.
+ */
 @NullMarked
 package io.hydrion.command.sketch;
 

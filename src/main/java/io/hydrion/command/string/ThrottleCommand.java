@@ -1,26 +1,39 @@
 package io.hydrion.command.string;
 
-import io.hydrion.execution.Request;
-import java.util.List;
-import io.hydrion.execution.Database;
-import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.ValueType;
-import io.hydrion.protocol.CommandError;
-import io.hydrion.execution.CommandDefinition;
-import io.hydrion.util.Bytes;
-import io.hydrion.protocol.Errors;
-import io.hydrion.store.Entry;
-import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.commandspec.CommandFlags.DENYOOM;
-import static io.hydrion.commandspec.CommandFlags.WRITE;
 import static io.hydrion.commandspec.CommandFlags.FAST;
+import static io.hydrion.commandspec.CommandFlags.WRITE;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
+import io.hydrion.util.Bytes;
+import java.util.List;
+
 /**
  * CL.THROTTLE: a rate limit by the generic cell rate algorithm (ITU-T I.371). The key is a string
  * with the time at which all tokens are back, in ns since the epoch, and it expires then.
  */
 public final class ThrottleCommand {
-  public static final List<CommandDefinition> TABLE = List.of(
-    row("CL.THROTTLE", -5, "string", "8.0.0", WRITE | DENYOOM | FAST, "key max-burst:integer count period:integer [quantity:integer]").keys(1, 1, 1, "RW ACCESS UPDATE").complexity("O(1)").summary("Takes tokens from a rate limit, if it has enough.").run(ThrottleCommand::throttle));
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "CL.THROTTLE",
+                  -5,
+                  "string",
+                  "8.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key max-burst:integer count period:integer [quantity:integer]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .complexity("O(1)")
+              .summary("Takes tokens from a rate limit, if it has enough.")
+              .run(ThrottleCommand::throttle));
 
   private static final long SECOND_NS = 1_000_000_000;
   private static final long MILLI_NS = 1_000_000;

@@ -1,7 +1,7 @@
 package io.hydrion.persistence.rdb;
 
-import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
@@ -447,7 +447,10 @@ public final class KeyspaceLoader
     if (unknownTypes.isEmpty()) {
       return;
     } else if (!limits.get(RDB_SKIP_UNKNOWN_TYPES)) {
-      throw new RdbFormatException("The data has " + unknownTypes + ". To load it without them, set rdb-skip-unknown-types yes");
+      throw new RdbFormatException(
+          "The data has "
+              + unknownTypes
+              + ". To load it without them, set rdb-skip-unknown-types yes");
     }
     LOG.warn("Skipped {}", unknownTypes);
   }

@@ -29,6 +29,9 @@ public final class RdbPayloads {
     void function(byte[] code) throws IOException;
 
     void auxField(String name, RdbString value) throws IOException;
+
+    /** The next key has a value of this module type. */
+    default void moduleType(String name, int version) throws IOException {}
   }
 
   /** A key, with the numbers of {@link RdbFileSink#beginKey}. */
@@ -175,6 +178,14 @@ public final class RdbPayloads {
         valueFrom = reader.offset();
       }
       return IgnoredValue.INSTANCE;
+    }
+
+    @Override
+    public boolean takesModuleValue(String module, int version) {
+      if (key != null) {
+        unchecked(() -> sink.moduleType(module, version));
+      }
+      return true;
     }
 
     @Override

@@ -39,7 +39,10 @@ final class LargeRecords {
 
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** Strings, and objects that have to be copied, are encoded when they change once this much, or a sixteenth of the data, is copied. */
+  /**
+   * Strings, and objects that have to be copied, are encoded when they change once this much, or a
+   * sixteenth of the data, is copied.
+   */
   private static final int STRING_COPIES_MAX = 16 << 20;
 
   /** A record that has been skipped. */
@@ -117,7 +120,8 @@ final class LargeRecords {
   }
 
   private @Nullable BeforeImage imageOf(int database, Partition partition, Entry of) {
-    long copiedAtOnce = of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
+    long copiedAtOnce =
+        of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
     if (!mayImage || (!snapshot.isWalker() && copiedAtOnce > 0 && !mayCopy(copiedAtOnce))) {
       return null;
     }

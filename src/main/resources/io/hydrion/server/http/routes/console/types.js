@@ -4,6 +4,7 @@
 // its reply. A row has a cell for each column. add(key, …fields), edit(key, row, value) and
 // remove(key, row) are commands; edit replaces the last cell. They reply nil or 0 if they do nothing.
 import {call, Failure, pairs} from './api.js';
+import {SKETCHES} from './sketch.js';
 
 const VALUE = {label: 'Value', isLong: true};
 
@@ -36,6 +37,9 @@ const ranked = toRows => (items, from, count) => {
   const rows = toRows(items, from);
   return {rows: rows.slice(0, count), next: rows.length > count ? from + count : null};
 };
+
+/** How a reply of TYPE is shown. */
+export const typeLabel = type => TYPES[type]?.label ?? type;
 
 export const TYPES = {
   string: {
@@ -104,6 +108,7 @@ export const TYPES = {
     page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
     rows: ([columns, , items], from, count) => ({columns, ...ranked(rows => rows)(items, from, count)}),
   },
+  ...SKETCHES,
 };
 
 const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
