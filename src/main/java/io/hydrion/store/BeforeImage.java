@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.ArenaImage;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -31,13 +32,31 @@ public final class BeforeImage {
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     imageEntry.load(record, 0, of.element());
     value = of.isObject() ? partition.object(of).capture() : null;
-    this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
+    this.bytes =
+        bytes
+            + captureBytes(partition, of)
+            + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
+  }
+
+  private static long captureBytes(Partition partition, Entry entry) {
+    return entry.isObject() ? partition.object(entry).captureBytes() : 0;
   }
 
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
+    if (!Heap.hasRoomFor(captureBytes(partition, entry))) {
+      return null;
+    }
     int bytes = entry.recordBytes();
     byte[] record = BufferPool.tryTake(bytes);
-    return record == null ? null : new BeforeImage(database, partition, entry, bytes, record);
+    if (record == null) {
+      return null;
+    }
+    try {
+      return new BeforeImage(database, partition, entry, bytes, record);
+    } catch (StoreFullException noRoomForTheObject) {
+      byte[] unused = BufferPool.release(record);
+      return null;
+    }
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb;
 
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
@@ -20,12 +21,12 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.Copies;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,6 +68,7 @@ public final class KeyspaceLoader
   private @Nullable Shard shard;
   private @Nullable Partition partition;
   private final StringStorer strings;
+  private final UnknownTypes unknownTypes;
   private byte[] keyBytes = new byte[256];
   private int keyLength;
   private int database;
@@ -105,6 +107,7 @@ public final class KeyspaceLoader
     this.progress = progress;
     delayNanos = limits.get(KEY_LOAD_DELAY) * 1000;
     this.replaces = replaces;
+    unknownTypes = new UnknownTypes(keyspace.types());
     strings = new StringStorer(keyspace, !isAlone, replaces);
   }
 
@@ -275,9 +278,18 @@ public final class KeyspaceLoader
   }
 
   @Override
-  public void object(String module, InputStream saved) {
+  public boolean takesModuleValue(String module, int version) {
+    if (isWanted && unknownTypes.add(module, version)) {
+      isWanted = false;
+      return false;
+    }
+    return true;
+  }
+
+  @Override
+  public void object(ModuleInput saved) {
     ObjectValue object =
-        ValueBuilder.load(keyspace.types(), module, saved, Long.MAX_VALUE); // without the lock
+        ValueBuilder.load(keyspace.types(), saved, Long.MAX_VALUE); // without the lock
     ValueBuilder unused = value();
     requireNonNull(partition).storeObject(current, object, expireAt, access);
   }
@@ -428,10 +440,19 @@ public final class KeyspaceLoader
   /**
    * Waits until all keys are stored.
    *
-   * @throws RdbFormatException when a key occurred twice
+   * @throws RdbFormatException when a key occurred twice, or some have types that we lack
    */
   public void finish() {
     strings.finish();
+    if (unknownTypes.isEmpty()) {
+      return;
+    } else if (!limits.get(RDB_SKIP_UNKNOWN_TYPES)) {
+      throw new RdbFormatException(
+          "The data has "
+              + unknownTypes
+              + ". To load it without them, set rdb-skip-unknown-types yes");
+    }
+    LOG.warn("Skipped {}", unknownTypes);
   }
 
   @Override
