@@ -329,6 +329,10 @@
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
@@ -1070,6 +1074,7 @@
                   <include>io.netty:netty-resolver</include>
                   <include>io.netty:netty-transport*</include>
                   <include>com.dynatrace.hash4j:*</include>
+                  <include>com.fasterxml.jackson.core:jackson-core</include>
                   <include>com.github.ben-manes.caffeine:*</include>
                   <include>com.google.flatbuffers:*</include>
                   <include>com.google.re2j:*</include>

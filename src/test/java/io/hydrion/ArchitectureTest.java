@@ -48,6 +48,7 @@ class ArchitectureTest {
       words(
           """
           logging time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
+          json json.path
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream
@@ -61,6 +62,7 @@ class ArchitectureTest {
           cluster.bus cluster.gossip cluster.raft cluster.agent
           server server.resp server.http server.http.routes
           command
+          json.service
           event event.segment event.index event.store event.proto event.client event.service event.http
           table.data table.encoding table table.expression table.plan table.sql table.aggregate
           table.cpu table.gpu table.format table.typed table.service
@@ -92,6 +94,7 @@ class ArchitectureTest {
     "protocol, protocol",
     "config, config",
     "lua, lua",
+    "json, json algorithm.regex",
     "table, table",
     "event, event persistence.log persistence.wal",
     "store, store config",

@@ -269,6 +269,11 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             write(words[i], "SET", words[i], words[i + 1]);
           }
         }
+        case "json.mset" -> {
+          for (int i = 1; i + 2 < words.length; i += 3) {
+            write(words[i], "JSON.SET", words[i], words[i + 1], words[i + 2]);
+          }
+        }
         default -> {
           int key = Math.min(KEY_IS_SECOND.contains(name) ? 2 : 1, words.length - 1);
           write(words[key], (Object[]) words);

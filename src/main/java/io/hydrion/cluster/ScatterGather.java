@@ -42,11 +42,18 @@ final class ScatterGather {
   /** Commands whose keys may be in any slots. */
   private static final Map<String, Merge> BY_KEY =
       Map.of(
-          "del", ScatterGather::sum,
-          "unlink", ScatterGather::sum,
-          "exists", ScatterGather::sum,
-          "touch", ScatterGather::sum,
-          "mget", ScatterGather::inPlace);
+          "del",
+          ScatterGather::sum,
+          "unlink",
+          ScatterGather::sum,
+          "exists",
+          ScatterGather::sum,
+          "touch",
+          ScatterGather::sum,
+          "mget",
+          ScatterGather::inPlace,
+          "json.mget",
+          ScatterGather::inPlace);
 
   /** Commands about all keys. */
   private static final Map<String, Merge> BY_NODE =
@@ -70,8 +77,8 @@ final class ScatterGather {
   /** Commands that wait for the client's writes, wherever they went. */
   private static final Set<String> WAITS = Set.of("wait", "waitaof");
 
-  /** Atomic per slot but not overall, so it is split only on request. */
-  private static final String MSET = "mset";
+  /** Atomic per slot but not overall, so they are split only on request. */
+  private static final Set<String> ATOMIC = Set.of("mset", "json.mset");
 
   private static final String SCAN = "scan";
 
@@ -112,7 +119,7 @@ final class ScatterGather {
    */
   static boolean canRun(Request request, boolean maySplit) {
     String name = request.command().name();
-    return isForAll(request) || BY_KEY.containsKey(name) || (maySplit && name.equals(MSET));
+    return isForAll(request) || BY_KEY.containsKey(name) || (maySplit && ATOMIC.contains(name));
   }
 
   /** Whether a part of a command is for slots that are known to be down. */
@@ -142,7 +149,7 @@ final class ScatterGather {
     Topology topology = view.topology();
     ForwardedClient caller = ForwardedClient.of(request.session());
     String name = request.command().fullName();
-    Merge byKey = name.equals(MSET) ? ScatterGather::first : BY_KEY.get(name);
+    Merge byKey = ATOMIC.contains(name) ? ScatterGather::first : BY_KEY.get(name);
     Merge byNode =
         WAITS.contains(name) ? ScatterGather::least : BY_NODE.getOrDefault(name, CODE.get(name));
     if (name.equals(SCAN)) {
@@ -156,10 +163,11 @@ final class ScatterGather {
             caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
       }
     } else if (byKey != null) {
-      int step = name.equals(MSET) ? 2 : 1;
-      int keys = Math.ceilDiv(request.argc() - 1, step);
+      int step = request.command().keyStep();
+      int end = request.argc() + request.command().lastKey() + 1;
+      int keys = Math.ceilDiv(end - 1, step);
       int[] partOfKey = Copies.make((long) Integer.BYTES * keys, () -> new int[keys]);
-      List<Part> parts = split(request, step, partOfKey);
+      List<Part> parts = split(request, step, end, partOfKey);
       Gathering gathering = new Gathering(forwarder, parts.size(), partOfKey, byKey, then);
       for (int i = 0; i < parts.size(); i++) {
         Part part = parts.get(i);
@@ -188,17 +196,22 @@ final class ScatterGather {
    * Makes a command for each slot, and notes which one each key is in.
    *
    * @param step the number of words for each key
+   * @param end where the words begin that every part gets, such as the path of JSON.MGET
    */
-  private static List<Part> split(Request request, int step, int[] partOfKey) {
+  private static List<Part> split(Request request, int step, int end, int[] partOfKey) {
     Map<Integer, Part> bySlot = new LinkedHashMap<>();
     for (int key = 0; key < partOfKey.length; key++) {
       Part part =
           bySlot.computeIfAbsent(
               request.slot(1 + key * step), slot -> new Part(bySlot.size(), slot));
-      part.words += Math.min(step, request.argc() - 1 - key * step);
+      part.words += Math.min(step, end - 1 - key * step);
       partOfKey[key] = part.number;
     }
-    long bytes = (long) WORD_COPIES * request.byteCount() + (long) PART_BYTES * bySlot.size();
+    long partBytes = PART_BYTES;
+    for (int i = end; i < request.argc(); i++) {
+      partBytes += (long) WORD_COPIES * request.length(i);
+    }
+    long bytes = (long) WORD_COPIES * request.byteCount() + partBytes * bySlot.size();
     if (bytes > SlabAllocator.SMALL_MAX
         && !Heap.hasReserveFor(bytes)) { // nobody checks short parts
       throw new StoreFullException(bytes);
@@ -207,14 +220,19 @@ final class ScatterGather {
     List<RespWriter> commands = new ArrayList<>();
     for (Part part : parts) {
       RespWriter out = new RespWriter();
-      out.array(part.words);
+      out.array(part.words + request.argc() - end);
       out.bulk(request.bytes(), request.offset(0), request.length(0));
       commands.add(out);
     }
-    for (int i = 1; i < request.argc(); i++) {
+    for (int i = 1; i < end; i++) {
       commands
           .get(partOfKey[(i - 1) / step])
           .bulk(request.bytes(), request.offset(i), request.length(i));
+    }
+    for (int i = end; i < request.argc(); i++) {
+      for (RespWriter command : commands) {
+        command.bulk(request.bytes(), request.offset(i), request.length(i));
+      }
     }
     parts.forEach(part -> part.command = commands.get(part.number).toBytes());
     return parts;

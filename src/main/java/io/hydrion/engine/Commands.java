@@ -61,6 +61,10 @@ import io.hydrion.command.zset.SortedSetPops;
 import io.hydrion.command.zset.SortedSetRanges;
 import io.hydrion.event.service.EventCommands;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.json.service.JsonArrayCommands;
+import io.hydrion.json.service.JsonReadCommands;
+import io.hydrion.json.service.JsonScalarCommands;
+import io.hydrion.json.service.JsonWriteCommands;
 import io.hydrion.table.service.CodecCommands;
 import io.hydrion.table.service.TableCommands;
 import java.util.List;
@@ -107,6 +111,10 @@ public final class Commands {
             ArrayInsertion.TABLE,
             ArraySearch.TABLE,
             ArrayAggregation.TABLE,
+            JsonReadCommands.TABLE,
+            JsonWriteCommands.TABLE,
+            JsonScalarCommands.TABLE,
+            JsonArrayCommands.TABLE,
             StreamCommands.TABLE,
             StreamReadCommands.TABLE,
             StreamGroupCommands.TABLE,

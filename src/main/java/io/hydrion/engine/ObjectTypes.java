@@ -1,12 +1,13 @@
 package io.hydrion.engine;
 
+import io.hydrion.json.service.JsonValue;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.table.service.TableValue;
 import java.util.List;
 
 /** The types of object values. A new type needs only its line here. */
 public final class ObjectTypes {
-  public static final ValueTypes ALL = new ValueTypes(List.of(TableValue.TYPE));
+  public static final ValueTypes ALL = new ValueTypes(List.of(TableValue.TYPE, JsonValue.TYPE));
 
   private ObjectTypes() {}
 }

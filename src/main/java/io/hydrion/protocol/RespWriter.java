@@ -348,6 +348,18 @@ public final class RespWriter {
     raw(NEWLINE);
   }
 
+  /** Begins a bulk string, whose bytes follow through {@link #raw}, and then {@link #endBulk}. */
+  public void beginBulk(long len) {
+    if (sink == null) {
+      reserve(len + 32);
+    }
+    header('$', len);
+  }
+
+  public void endBulk() {
+    raw(NEWLINE);
+  }
+
   /** A bulk string with one byte per character. */
   public void bulk(String text) {
     bulk(Bytes.of(text));

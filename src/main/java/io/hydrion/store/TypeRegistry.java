@@ -16,7 +16,8 @@ public interface TypeRegistry {
   /** The type that reads a module value; null if there is none. */
   default @Nullable ObjectType objectType(String moduleName, int version) {
     for (ObjectType type : objectTypes()) {
-      if (type.moduleName().equals(moduleName) && version <= type.version()) {
+      if (type.moduleName().equals(moduleName)
+          && (version <= type.version() || type.loader().readsLater(version))) {
         return type;
       }
     }

@@ -175,6 +175,17 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  void jsonDocuments_areSpreadOverACluster() throws Exception {
+    Hydrion source = server();
+    call(source, "JSON.SET a $ [1]");
+    Hydrion target = cluster(2).getFirst();
+    Running running = follow(deployment(source.port()), target);
+    call(source, "JSON.MSET a $[0] 2 b $ 3");
+    running.finish();
+    assertThat(call(target, "JSON.MGET a b .")).isEqualTo("[[2], 3]");
+  }
+
+  @Test
   void brokenConnection_isResumedInItsDatabase() throws Exception {
     Hydrion source = server();
     Hydrion target = server();

@@ -251,6 +251,30 @@ class ConsoleTest {
   }
 
   @Test
+  void jsonDocument_isShownByPath_andEditedWithoutRounding() {
+    String part = "{\"id\":9007199254740993,\"s\":\"" + MARKUP + "\\u202e\\n\"}";
+    call("JSON.SET", "d", "$", "{\"large\":\"" + "x".repeat(300_000) + "\",\"part\":" + part + "}");
+    String before = call("JSON.GET", "d", "part");
+    open("keys?key=d");
+    browser.sees("Too large to show");
+    browser.append("Path", ".part" + Keys.ENTER);
+    browser.sees("\"id\": 9007199254740993", MARKUP + "\\u202e");
+    browser.click("Edit");
+    browser.confirm("Save");
+    assertThat(call("JSON.GET", "d", "part")).isEqualTo(before);
+
+    browser.click("Edit");
+    browser.type("Value", "[\"fresh\"]");
+    browser.confirm("Save");
+    browser.sees("fresh");
+    browser.click("Edit");
+    call("JSON.ARRAPPEND", "d", "part", "1");
+    browser.click("Save");
+    browser.sees("Nothing was changed");
+    assertThat(call("JSON.GET", "d", "part")).isEqualTo("[\"fresh\",1]");
+  }
+
+  @Test
   void eachType_isShownInPages_andChanged() {
     IntStream.range(0, 101).forEach(i -> call("ZADD", "zset", "" + i, "m" + i));
     call("SADD", "set", "only");

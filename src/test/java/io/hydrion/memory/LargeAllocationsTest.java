@@ -32,6 +32,9 @@ class LargeAllocationsTest extends CommandTest {
       ZADD z 1 @; ZUNION 1 z; ZINTERSTORE y 2 z z; ZRANGESTORE y z 0 -1; ZSCAN z 0; ZPOPMIN z
       GEOADD g 1 1 @; GEOSEARCH g FROMLONLAT 1 1 BYRADIUS 9 km; ARSET r 0 @; ARGET r 0
       XADD x * @ @; XGROUP CREATE x g 0; XREADGROUP GROUP g c STREAMS x >; XINFO STREAM x FULL; COPY x x2
+      JSON.SET j $ {"s":"@","a":["@"]}; JSON.STRAPPEND j s "@"; JSON.ARRINDEX j a "@"; JSON.RESP j a
+      JSON.GET j SPACE @ $[?(1<2)]; JSON.GET j $.a[?($.s=~'b')]; JSON.MGET j j a; JSON.ARRPOP j a; DUMP j
+      JSON.MERGE j $ {"s":"@"}; JSON.MSET @ $ "@"; DEL @
       EVAL redis.call('set','k',ARGV[1])return(redis.call('get','k')) 0 @; ECHO @; PUBLISH c @
       EVENT.APPEND e @; EVENT.READ e; MULTI; SET m @; GET m; EXEC; DEBUG DIGEST; DEBUG RELOAD
       """;
@@ -121,6 +124,8 @@ class LargeAllocationsTest extends CommandTest {
     succeed("TABLE.SQL", "2", "w", "v", "CREATE TABLE w AS TABLE v");
     succeed("HSET", "h" + LARGE, "field", LARGE);
     succeed("TABLE.LOAD", "hashes", "FROM", "HASHES", "*");
+    succeed("JSON.SET", "j", "$", "{\"s\":\"" + LARGE + "\",\"a\":[\"" + LARGE + "\"]}");
+    succeed("TABLE.LOAD", "documents", "FROM", "JSON", "*");
     succeed("TABLE.LOAD", "keys", "FROM", "KEYS", "*");
     succeed("TABLE.SQL", "1", "t", "INTO", "u", "SELECT * FROM t");
     succeed("TABLE.UPDATE", "t", "SET", "1", "id", "id + 1");

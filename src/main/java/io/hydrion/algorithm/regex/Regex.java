@@ -38,7 +38,7 @@ public final class Regex {
   static final int NO_WORD_EDGE = 5;
 
   /** A match that takes more steps than this fails: some tens of milliseconds. */
-  private static final long STEPS_MAX = 10_000_000;
+  public static final long STEPS_MAX = 10_000_000;
 
   private final int size;
   private final byte[] operations;
@@ -113,6 +113,11 @@ public final class Regex {
   /** The number of states, to which the memory and the time per byte are proportional. */
   public int size() {
     return size;
+  }
+
+  /** The steps that the last {@link #isIn} has taken. */
+  public long steps() {
+    return steps;
   }
 
   /** Whether a part of the text matches. */

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the reply of TYPE
  * @param moduleName its name as a Redis module type in RDB files, of nine characters
- * @param version the encoding version that is written, 0 to 1023; later ones are not read
+ * @param version the encoding version that is written, 0 to 1023
  * @param module where Redis has it; null for a type of our own
  */
 public record ObjectType(
@@ -39,6 +39,11 @@ public record ObjectType(
      * @throws IOException when they are invalid
      */
     ObjectValue load(ModuleInput in, long bytesMax) throws IOException;
+
+    /** Whether it also reads an encoding version after the one that is written. */
+    default boolean readsLater(int version) {
+      return false;
+    }
 
     /** The object that a version without object values has stored as this string; else null. */
     default @Nullable ObjectValue upgrade(byte[] a, int off, int len) {

@@ -50,7 +50,7 @@ public final class FieldRows {
 
   public static TableException tooManyFields() {
     return TableException.invalid(
-        "the hashes have more than %d different fields: %s", Schema.COLUMNS_MAX - 1, ADVICE);
+        "the keys have more than %d different fields: %s", Schema.COLUMNS_MAX - 1, ADVICE);
   }
 
   private static String shown(byte[] name) {

@@ -95,7 +95,7 @@ final class CacheTables {
             false,
             () -> old == null ? load.intoNewTable() : load.into(old, replaces),
             (again, to, loaded) -> {
-              if (old == null && loaded.rows() == 0 && load.source == Source.HASHES) {
+              if (old == null && loaded.rows() == 0 && load.source.hasFields()) {
                 to.integer(0); // a table without the fields would leave them out of later loads
               } else {
                 TableChanges.finishLoad(again, to, loaded, old);
@@ -133,7 +133,7 @@ final class CacheTables {
 
     /** No row is kept before the columns are known. If they widen later, it starts over. */
     Loaded intoNewTable() {
-      if (source == Source.HASHES) {
+      if (source.hasFields()) {
         forEachRow(this::infer);
       }
       while (true) {
@@ -154,7 +154,7 @@ final class CacheTables {
 
     private void infer(List<byte[]> row) {
       hasBinaryKey = hasBinaryKey || !Utf8.isValid(row.getFirst(), 0, row.getFirst().length);
-      if (source == Source.HASHES) {
+      if (source.hasFields()) {
         inference.add(row);
       }
     }
@@ -162,7 +162,7 @@ final class CacheTables {
     private Schema inferred() {
       Schema.Builder schema =
           Schema.builder().column(source.keyColumn, hasBinaryKey ? Type.BYTES : Type.TEXT);
-      return source == Source.HASHES
+      return source.hasFields()
           ? inference.complete(schema)
           : schema
               .column("type", Type.TEXT)

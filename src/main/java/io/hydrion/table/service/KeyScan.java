@@ -3,6 +3,11 @@ package io.hydrion.table.service;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.KeyWalk;
 import io.hydrion.execution.Request;
+import io.hydrion.json.Json;
+import io.hydrion.json.JsonBudget;
+import io.hydrion.json.JsonKind;
+import io.hydrion.json.JsonStrings;
+import io.hydrion.json.service.JsonValue;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.AggregateValue;
@@ -18,8 +23,11 @@ import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.FieldRows;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the keys of a {@link KeyWalk} as rows. Used by one thread at a time. */
@@ -27,7 +35,8 @@ final class KeyScan {
   /** What becomes a row. */
   enum Source {
     KEYS("pttl", "name"),
-    HASHES("hgetall", "__key");
+    HASHES("hgetall", "__key"),
+    JSON("json.get", "__key");
 
     /** A key is left out unless the user may run this command on it. */
     private final String command;
@@ -38,6 +47,19 @@ final class KeyScan {
     Source(String command, String keyColumn) {
       this.command = command;
       this.keyColumn = keyColumn;
+    }
+
+    /** Whether the values decide what the columns are. */
+    boolean hasFields() {
+      return this != KEYS;
+    }
+
+    private boolean includes(Entry key) {
+      return switch (this) {
+        case KEYS -> true;
+        case HASHES -> key.type() == ValueType.HASH;
+        case JSON -> key.typeName().equals(JsonValue.TYPE.name());
+      };
     }
   }
 
@@ -55,6 +77,7 @@ final class KeyScan {
 
   private final Source source;
   private final List<byte[]> fields;
+  private final DocumentFields documentFields;
   private final Keyspace keyspace;
   private final int database;
   final KeyWalk walk;
@@ -62,12 +85,13 @@ final class KeyScan {
   /**
    * Checks the client's permissions.
    *
-   * @param fields those that are wanted of hashes; none: all
+   * @param fields those that are wanted of hashes or documents; none: all
    */
   KeyScan(
       Request request, Source source, byte[] glob, List<byte[]> fields, @Nullable Cluster cluster) {
     this.source = source;
     this.fields = fields;
+    documentFields = new DocumentFields(source == Source.JSON ? fields : List.of());
     keyspace = request.keyspace();
     database = request.db().index();
     walk = new KeyWalk(request, glob, source.command, cluster);
@@ -76,10 +100,10 @@ final class KeyScan {
 
   /** The source that an argument names. */
   static Source source(Request request, int i) {
-    if (!request.is(i, "keys") && !request.is(i, "hashes")) {
-      throw new CommandError(Errors.SYNTAX);
-    }
-    return request.is(i, "keys") ? Source.KEYS : Source.HASHES;
+    return Arrays.stream(Source.values())
+        .filter(source -> request.is(i, source.name().toLowerCase(Locale.ROOT)))
+        .findAny()
+        .orElseThrow(() -> new CommandError(Errors.SYNTAX));
   }
 
   /** The page at a cursor, as {@link KeyWalk#read} reads it. */
@@ -105,7 +129,7 @@ final class KeyScan {
 
     @Override
     protected void visit(Partition partition, Entry key) {
-      if (source == Source.HASHES && key.type() != ValueType.HASH) {
+      if (!source.includes(key)) {
         return;
       }
       List<byte[]> row = new ArrayList<>();
@@ -114,6 +138,9 @@ final class KeyScan {
       if (source == Source.KEYS) {
         describe(partition, key, row);
         rows.add(row);
+      } else if (source == Source.JSON) {
+        partition.withValue(
+            key, (in, whole) -> add(((JsonValue) in.object(whole)).document(), row));
       } else {
         partition.withValue(key, (in, whole) -> add((HashValue) AggregateValue.of(in, whole), row));
       }
@@ -163,6 +190,34 @@ final class KeyScan {
       if (row.size() > 1 || hash.size() > KeyWalk.STEP || hash.liveSize() > 0) {
         rows.add(row);
       }
+    }
+
+    private void add(Json document, List<byte[]> row) {
+      if (document.kind() == JsonKind.OBJECT) {
+        addWork(
+            documentFields.forEach(
+                document,
+                (name, value) -> {
+                  row.add(copy(name, 0, name.length));
+                  row.add(text(value));
+                }));
+        rows.add(row);
+      }
+    }
+
+    /** The content of a string, or the JSON text of another value. */
+    private byte[] text(Json value) {
+      boolean isString = value.kind() == JsonKind.STRING;
+      int length = isString ? value.size(JsonBudget.unlimited()) : value.length();
+      addWork(1 + length / KeyWalk.BYTES_A_UNIT);
+      memory.take((long) VALUE_BYTES + length);
+      ByteBuffer text = MemoryTracker.allocate(length, () -> ByteBuffer.allocate(length));
+      if (isString) {
+        JsonStrings.writeContent(value, text::put);
+      } else {
+        value.writeTo(text::put);
+      }
+      return text.array();
     }
 
     private byte[] copy(byte[] a, int off, int len) {

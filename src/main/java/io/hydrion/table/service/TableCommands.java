@@ -172,8 +172,8 @@ public final class TableCommands {
                 "table",
                 SINCE,
                 WRITE | DENYOOM | ALONE,
-                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | KEYS> pattern>>"
-                    + " [APPEND | REPLACE]"
+                "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
+                    + " pattern>> [APPEND | REPLACE]"
                     + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes; with FROM, N = keys of the database")
@@ -212,7 +212,7 @@ public final class TableCommands {
                 "table",
                 SINCE,
                 READONLY | ALONE,
-                "cursor <HASHES | KEYS> pattern [field [field ...]]")
+                "cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),

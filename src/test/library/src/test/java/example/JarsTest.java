@@ -82,6 +82,14 @@ class JarsTest {
     }
   }
 
+  @Test
+  void library_hasJsonWithoutAnyPart() {
+    try (Hydrion server = Hydrion.start()) {
+      server.client().call("JSON.SET", "d", "$", "{\"a\":[1.5,\"b\",18446744073709551615]}");
+      assertEquals(3L, server.client().call("JSON.ARRLEN", "d", "a"));
+    }
+  }
+
   @TestFactory
   Stream<DynamicTest> missingPart_isNamedAsInTheGuide() throws Exception {
     String guide = Files.readString(Path.of("../../../docs/embedding.md"));

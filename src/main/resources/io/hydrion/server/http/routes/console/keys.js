@@ -4,7 +4,7 @@ import {escaped, literalPattern, patternOf, preview, unescaped} from './bytes.js
 import {Dialog, Form, showDialog} from './dialog.js';
 import {count, counted, duration, percent, size} from './format.js';
 import {go, linkWith, useEffect, useMemo, useRef, useState} from './hooks.js';
-import {change, TYPES} from './types.js';
+import {change, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, html, Icon, IconButton, Loaded, Meter, Page, Problem, Select, StorePicker, useStores} from './ui.js';
 import {Value} from './value.js';
 import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
@@ -73,7 +73,7 @@ function NewKeyDialog({store, onChange}) {
     onChange();
     go({key: escaped(key)});
   };
-  const options = Object.keys(TYPES).filter(name => TYPES[name].add).map(name => [name, name]);
+  const options = Object.keys(TYPES).filter(name => TYPES[name].add).map(name => [name, typeLabel(name)]);
   return html`
     <${Form} title="New key" confirm="Create" action=${action} fields=${[{label: 'Name'}, ...TYPES[type].fields]}>
       <label>Type<${Select} label="Type" value=${type} options=${options} onChange=${setType} /></label>
@@ -110,7 +110,7 @@ const Leaf = ({leaf: {name, type, bytes, ttl, isCut}, parent, tree}) => html`
   <div class="row">
     <a href=${isCut ? undefined : linkWith({key: escaped(name)})} aria-current=${name === tree.selected}
         title=${isCut ? 'This name is too long to be opened here.' : undefined}>
-      <${Badge} tone="type ${type}">${type}<//><span class="name">${preview(name.slice(parent.length)) || html`<i>(empty)</i>`}</span>
+      <${Badge} tone="type ${type}">${typeLabel(type)}<//><span class="name">${preview(name.slice(parent.length)) || html`<i>(empty)</i>`}</span>
       <span class="figure">${ttl >= 0 && `TTL ${duration(ttl)}`}</span><span class="figure">${size(bytes)}</span>
     </a>
   </div>`;
@@ -160,7 +160,7 @@ export function Keys({route}) {
               <input key=${filter} ref=${field} type="search" class="wide" data-main aria-label="Filter" placeholder="Filter by a word, or a pattern such as user:*"
                 defaultValue=${filter} onChange=${({target}) => go({filter: target.value || null})} />
               <${Select} label="Type" value=${type} onChange=${type => go({type: type || null})}
-                options=${[['', 'All types'], ...Object.keys(TYPES).map(name => [name, name])]} />
+                options=${[['', 'All types'], ...Object.keys(TYPES).map(name => [name, typeLabel(name)])]} />
               <${Select} label="Order" value=${order} options=${ORDERS} onChange=${order => go({order})} />
               <${Select} label="Grouping" value=${delimiter} options=${DELIMITERS} onChange=${delimiter => go({delimiter})} />
               <${IconButton} icon="reload" label="Count again" onClick=${onChange} />

@@ -37,12 +37,21 @@ const ranked = toRows => (items, from, count) => {
   return {rows: rows.slice(0, count), next: rows.length > count ? from + count : null};
 };
 
+export const JSON_TYPE = 'ReJSON-RL';
+
+/** How a reply of TYPE is shown. */
+export const typeLabel = type => TYPES[type]?.label ?? type;
+
 export const TYPES = {
   string: {
     fields: [VALUE],
     add: (key, value) => ['SET', key, value, 'NX'],
     replace: (key, old, value, contentType) =>
       contentType ? ['EVAL', REPLACE_DOCUMENT, 1, key, old, value] : ['SET', key, value, 'IFEQ', old, 'KEEPTTL'],
+  },
+  [JSON_TYPE]: {
+    label: 'json', fields: [VALUE],
+    add: (key, value) => ['JSON.SET', key, '$', value, 'NX'],
   },
   hash: {
     length: 'HLEN', noun: 'field', columns: ['Field', 'Value'], fields: [{label: 'Field'}, VALUE],

@@ -4,7 +4,8 @@ import {escaped, plainText, preview} from './bytes.js';
 import {ask} from './dialog.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
-import {change, changeIf, TYPES} from './types.js';
+import {JsonValue} from './json.js';
+import {change, changeIf, JSON_TYPE, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
 const PAGE_ROWS = 100;
@@ -140,8 +141,8 @@ export function Value({store, name, onChange}) {
       <${Loaded} from=${facts}>${({type, ttl, bytes}) => type === 'none'
         ? html`<${Empty} title="There is no such key">It may have expired, or been deleted or evicted.<//>`
         : html`
-          <${Facts} facts=${{Type: html`<${Badge} tone="type ${type}">${type}<//>`, Memory: size(bytes), Expires: ttl === -1 ? 'never' : `in ${duration(ttl)}`}} />
-          <${type === 'string' ? StringValue : Collection} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
+          <${Facts} facts=${{Type: html`<${Badge} tone="type ${type}">${typeLabel(type)}<//>`, Memory: size(bytes), Expires: ttl === -1 ? 'never' : `in ${duration(ttl)}`}} />
+          <${type === 'string' ? StringValue : type === JSON_TYPE ? JsonValue : Collection} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
       <//>
     <//>`;
 }

@@ -1,0 +1,202 @@
+package io.hydrion.json.service;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.json.service.JsonCall.handler;
+import static io.hydrion.json.service.JsonCall.row;
+import static io.hydrion.json.service.JsonCall.rowWithoutKey;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.json.FlatJson;
+import io.hydrion.json.Json;
+import io.hydrion.json.JsonException;
+import io.hydrion.json.JsonKind;
+import io.hydrion.json.JsonOperations;
+import io.hydrion.json.path.JsonPath;
+import io.hydrion.json.path.PathEdit;
+import io.hydrion.json.path.PathMatch;
+import io.hydrion.json.service.JsonCall.Wanted;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.store.Entry;
+import io.hydrion.util.ByteKey;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BinaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** The JSON.* commands that set and delete values of any type. */
+public final class JsonWriteCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("JSON.SET", -4, "1.0.0", WRITE | DENYOOM, "key path value [condition=<NX | XX>]")
+              .summary("Sets a JSON document, or values in one.")
+              .run(handler(JsonWriteCommands::set)),
+          rowWithoutKey(
+                  "JSON.MSET", -4, "2.6.0", WRITE | DENYOOM, "key path value [key path value ...]")
+              .keys(1, -1, 3, "RW ACCESS UPDATE")
+              .summary("Sets values in several JSON documents, all or none.")
+              .run(handler(JsonWriteCommands::setMany)),
+          row("JSON.MERGE", 4, "2.6.0", WRITE | DENYOOM, "key path value")
+              .summary("Applies a merge patch to values in a JSON document.")
+              .run(handler(JsonWriteCommands::merge)),
+          row("JSON.DEL", -2, "1.0.0", WRITE, "key [path]")
+              .summary("Deletes a JSON document, or values in one.")
+              .run(handler(JsonWriteCommands::delete)),
+          row("JSON.FORGET", -2, "1.0.0", WRITE, "key [path]")
+              .event("json.del")
+              .summary("Is another name for JSON.DEL.")
+              .run(handler(JsonWriteCommands::delete)),
+          row("JSON.CLEAR", -2, "2.0.0", WRITE, "key [path]")
+              .summary("Empties arrays and objects in a JSON document, and sets numbers to 0.")
+              .run(handler(JsonWriteCommands::clear)));
+
+  /** The heap for a key of JSON.MSET besides its name and document, in bytes. */
+  private static final int STAGED_BYTES = 256;
+
+  private enum Condition {
+    ALWAYS,
+    IF_ABSENT,
+    IF_PRESENT
+  }
+
+  /** A document that JSON.MSET will store at the key of an argument. */
+  private record Staged(int key, @Nullable Json old, Json successor) {}
+
+  private JsonWriteCommands() {}
+
+  private static void set(JsonCall call) {
+    Request request = call.request;
+    Condition condition = Condition.ALWAYS;
+    if (request.argc() == 5 && (request.is(4, "nx") || request.is(4, "xx"))) {
+      condition = request.is(4, "nx") ? Condition.IF_ABSENT : Condition.IF_PRESENT;
+    } else if (request.argc() > 4) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    put(call, condition, (old, value) -> value);
+  }
+
+  private static void merge(JsonCall call) {
+    put(call, Condition.ALWAYS, (old, patch) -> JsonOperations.merge(old, patch, call.budget));
+  }
+
+  private static void put(JsonCall call, Condition condition, BinaryOperator<Json> combine) {
+    Entry entry = call.request.writeKey(1);
+    Json old = call.document(entry);
+    Json successor = with(call, old, 2, condition, combine);
+    if (successor == null) {
+      call.out.nil();
+    } else {
+      call.checkGrowth(old, successor);
+      call.store(entry, successor);
+      call.out.ok();
+    }
+  }
+
+  /**
+   * A document after a value has been put at a path.
+   *
+   * @param argument that of the path, which the value follows
+   * @param combine makes a new value of the old one and the given one
+   * @return null if the condition does not hold, or a new member has no object
+   */
+  private static @Nullable Json with(
+      JsonCall call,
+      @Nullable Json document,
+      int argument,
+      Condition condition,
+      BinaryOperator<Json> combine) {
+    JsonPath path = call.path(argument);
+    Json value = call.value(argument + 1);
+    List<PathMatch> matches = document == null ? List.of() : path.find(document, call.budget);
+    if (condition == (matches.isEmpty() ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
+      return null;
+    } else if (path.isRoot()) {
+      return document == null ? value : combine.apply(document, value);
+    } else if (document == null) {
+      throw new JsonException("new objects must be created at the root");
+    } else if (matches.isEmpty()) {
+      return path.create(document, value, call.budget);
+    }
+    call.checkInsertion(matches, Wanted.ANY, value);
+    return PathEdit.outermost(
+        document, matches, call.budget, (i, old) -> combine.apply(old, value));
+  }
+
+  private static void setMany(JsonCall call) {
+    Request request = call.request;
+    if (request.argc() % 3 != 1) {
+      throw call.wrongArity();
+    }
+    Map<ByteKey, Staged> staged = new LinkedHashMap<>();
+    for (int i = 1; i < request.argc(); i += 3) {
+      ByteKey name = new ByteKey(request.copy(i));
+      Staged earlier = staged.get(name);
+      Json current = earlier == null ? call.document(request.writeKey(i)) : earlier.successor();
+      Json successor = with(call, current, i + 1, Condition.ALWAYS, (old, value) -> value);
+      if (successor == null) {
+        throw JsonCall.noMatch(call.path(i + 1));
+      } else if (earlier == null) {
+        call.budget.hold(STAGED_BYTES + 2L * request.length(i));
+      }
+      call.budget.hold(successor instanceof FlatJson ? successor.length() : 0);
+      staged.put(name, new Staged(i, earlier == null ? current : earlier.old(), successor));
+    }
+    long growth = 0;
+    for (Staged each : staged.values()) {
+      growth += call.checkGrowth(each.old(), each.successor());
+    }
+    MemoryCheck.forValue(request, growth);
+    staged.values().forEach(each -> call.store(request.writeKey(each.key()), each.successor()));
+    call.out.ok();
+  }
+
+  private static void delete(JsonCall call) {
+    JsonPath path = call.lastPath(2);
+    Entry entry = call.request.writeKey(1);
+    Json document = call.document(entry);
+    if (document == null) {
+      call.out.integer(0);
+    } else if (path.isRoot()) {
+      call.request.db().signalChange(entry, KeyspaceEvents.MODULE, "json.del");
+      call.request.db().delete(entry, "del");
+      call.out.integer(1);
+    } else {
+      changeAndCount(call, entry, document, path, (i, value) -> null);
+    }
+  }
+
+  private static void clear(JsonCall call) {
+    JsonPath path = call.lastPath(2);
+    Entry entry = call.request.writeKey(1);
+    changeAndCount(call, entry, call.existingDocument(entry), path, (i, value) -> cleared(value));
+  }
+
+  private static Json cleared(Json value) {
+    JsonKind kind = value.kind();
+    return kind.isContainer() ? JsonOperations.empty(kind) : kind.isNumeric() ? Json.of(0) : value;
+  }
+
+  private static void changeAndCount(
+      JsonCall call, Entry entry, Json document, JsonPath path, PathEdit.Change change) {
+    int[] count = {0};
+    Json successor =
+        PathEdit.outermost(
+            document,
+            path.find(document, call.budget),
+            call.budget,
+            (i, value) -> {
+              Json changed = change.apply(i, value);
+              if (value.equals(changed)) {
+                return value;
+              }
+              count[0]++;
+              return changed;
+            });
+    call.replace(entry, document, successor);
+    call.out.integer(count[0]);
+  }
+}
