@@ -48,11 +48,11 @@ class ArchitectureTest {
       words(
           """
           logging time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
-          json json.path
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream
           store.array store.type
+          json json.path
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
           session metrics
@@ -94,7 +94,7 @@ class ArchitectureTest {
     "protocol, protocol",
     "config, config",
     "lua, lua",
-    "json, json algorithm.regex",
+    "json, json algorithm.regex store.arena",
     "table, table",
     "event, event persistence.log persistence.wal",
     "store, store config",

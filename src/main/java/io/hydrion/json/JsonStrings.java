@@ -1,6 +1,6 @@
 package io.hydrion.json;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Bytes;
 import java.io.Writer;
 import java.nio.ByteBuffer;
@@ -59,13 +59,8 @@ public final class JsonStrings {
   public static byte[] content(Json string, JsonBudget budget) {
     budget.spend(string.length());
     int size = string.size(budget);
-    budget.hold(size);
-    byte[] content = Heap.tryBytes(size);
-    if (content == null) {
-      throw new JsonException("no room for a copy of a long string");
-    }
+    byte[] content = Copies.make(size, () -> new byte[size]);
     writeContent(string, ByteBuffer.wrap(content)::put);
-    budget.release(size);
     return content;
   }
 

@@ -186,11 +186,11 @@ class JsonValueTest extends StoreServers {
     assertThat((Long) run(client, "MEMORY USAGE d")).isBetween(630_000L, 700_000L);
     fail(client, "JSON.SET d $.a[*].s \"" + "x".repeat(5000) + '"', OOM);
     for (int i = 0; i < 20; i++) {
-      fill(client);
-      succeed(client, "RENAME d d" + i);
+      succeed(client, "JSON.SET d" + i + " $ \"" + "x".repeat(600_000) + '"');
     }
     assertThat((Long) run(client, "DBSIZE")).isBetween(3L, 10L);
 
+    succeed(client, "FLUSHALL");
     fill(client);
     succeed(client, "CONFIG SET maxmemory-policy noeviction maxmemory 1");
     fail(client, "JSON.ARRAPPEND d a 1", OOM);
