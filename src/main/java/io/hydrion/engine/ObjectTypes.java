@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import io.hydrion.json.service.JsonValue;
 import io.hydrion.sketch.BloomValue;
 import io.hydrion.sketch.CountMinValue;
 import io.hydrion.sketch.CuckooValue;
@@ -15,6 +16,7 @@ public final class ObjectTypes {
       new ValueTypes(
           List.of(
               TableValue.TYPE,
+              JsonValue.TYPE,
               BloomValue.TYPE,
               CuckooValue.TYPE,
               CountMinValue.TYPE,

@@ -4,8 +4,9 @@ import {escaped, plainText, preview} from './bytes.js';
 import {ask, ShowAll} from './dialog.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
+import {JsonValue} from './json.js';
 import {SKETCHES, SketchValue} from './sketch.js';
-import {change, changeIf, typeLabel, TYPES} from './types.js';
+import {change, changeIf, JSON_TYPE, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
 const PAGE_ROWS = 100;
@@ -97,6 +98,8 @@ function Collection({store, name, type, version, onChange}) {
   <//>`;
 }
 
+const viewerOf = type => ({string: StringValue, [JSON_TYPE]: JsonValue}[type] ?? (type in SKETCHES ? SketchValue : Collection));
+
 export function Value({store, name, onChange}) {
   const [version, setVersion] = useState(0);
   const reload = () => setVersion(last => last + 1);
@@ -149,7 +152,7 @@ export function Value({store, name, onChange}) {
         ? html`<${Empty} title="There is no such key">It may have expired, or been deleted or evicted.<//>`
         : html`
           <${Facts} facts=${{Type: html`<${Badge} tone="type ${type}">${typeLabel(type)}<//>`, Memory: size(bytes), Expires: ttl === -1 ? 'never' : `in ${duration(ttl)}`}} />
-          <${type === 'string' ? StringValue : type in SKETCHES ? SketchValue : Collection} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
+          <${viewerOf(type)} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
       <//>
     <//>`;
 }
