@@ -18,11 +18,14 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads CSV, and infers what the options leave open. Types follow from all rows, not a sample. */
 final class CsvReader implements TableFile {
+  private static final String YEAR = "(19|20)\\d\\d";
+
   /** The comma comes last: it is also found in numbers and in text. */
   private static final String DELIMITERS = "\t;|,";
 
@@ -227,11 +230,12 @@ final class CsvReader implements TableFile {
     }
   }
 
-  /** A header has a word above numbers or dates, or it has no number or date at all. */
+  /** A header has a word above numbers or dates, no number or date at all, or years. */
   private boolean isHeader(CsvScanner first, List<ColumnProfile> below) {
     List<ColumnProfile> own = Stream.generate(this::profile).limit(names.size()).toList();
     add(first, own);
     boolean hasValue = false;
+    boolean hasOnlyYears = true;
     for (int i = 0; i < own.size(); i++) {
       if (!own.get(i).isEmpty()) {
         boolean isWord = !own.get(i).isTyped() && !names.get(i).matches("[-+.\\d]+");
@@ -239,9 +243,32 @@ final class CsvReader implements TableFile {
           return true;
         }
         hasValue |= !isWord;
+        hasOnlyYears &= isWord || names.get(i).matches(YEAR);
       }
     }
-    return !hasValue;
+    return !hasValue || (hasOnlyYears && namesYears());
+  }
+
+  /** Whether two neighbours in the first record are successive years, above what is no year. */
+  private boolean namesYears() {
+    try (CsvScanner second = scan(delimiter)) {
+      return next(second)
+          && IntStream.range(1, names.size())
+              .anyMatch(
+                  i ->
+                      namesYear(i - 1, second)
+                          && namesYear(i, second)
+                          && Math.abs(
+                                  Integer.parseInt(names.get(i))
+                                      - Integer.parseInt(names.get(i - 1)))
+                              == 1);
+    }
+  }
+
+  private boolean namesYear(int column, CsvScanner second) {
+    CsvScanner.Value below = second.value(column).strip();
+    return names.get(column).matches(YEAR)
+        && !(below.length() == 4 && below.text().matches("[12]\\d+"));
   }
 
   @Override

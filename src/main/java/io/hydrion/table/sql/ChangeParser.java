@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
 final class ChangeParser {
   private static final String WORD = "[\\p{L}_$][\\p{L}\\p{N}_$]*+";
   private static final String DIGITS = "(?:\\d++\\.?+\\d*+|\\.\\d++)(?:[eE][+-]?\\d++)?";
-  private static final Pattern TOKEN =
+  static final Pattern TOKEN =
       Pattern.compile(
           String.join(
               "|",
@@ -54,7 +54,7 @@ final class ChangeParser {
   private int at;
 
   ChangeParser(String text, List<String> parameters) {
-    Sql.checkLength(text);
+    Sql.checkText(text);
     this.text = text;
     this.parameters = parameters;
     int placeholders = 0;

@@ -94,6 +94,7 @@ final class Planner {
   private static final SqlToRelConverter.Config CONVERTER =
       SqlToRelConverter.config()
           .withExpand(false)
+          .withRemoveSortInSubQuery(false)
           .withTrimUnusedFields(false)
           .withInSubQueryThreshold(Integer.MAX_VALUE);
 
@@ -390,7 +391,7 @@ final class Planner {
     valid.accept(new Groupings()); // now that each key has one spelling
 
     HepPlanner planner = planner(SUBQUERIES);
-    RelOptCluster cluster = RelOptCluster.create(planner, new RexBuilder(types));
+    RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
     SqlToRelConverter converter =
         new SqlToRelConverter(
             (type, query, path, view) -> {

@@ -340,7 +340,10 @@ final class Relations {
     Expression value = a.getFirst();
     Object distance = 1L;
     if (a.size() > 1) {
-      distance = a.get(1) instanceof Literal constant ? constant.value() : null;
+      distance =
+          a.get(1) instanceof Literal constant && constant.type().scale() == 0
+              ? constant.value()
+              : null;
     }
     if (!(distance instanceof Long rows) || Math.abs(rows) > Integer.MAX_VALUE) {
       throw Scalars.unsupported(call.toString());

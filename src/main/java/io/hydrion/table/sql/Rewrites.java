@@ -4,14 +4,17 @@ import io.hydrion.table.data.TableException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlCharStringLiteral;
 import org.apache.calcite.sql.SqlIntervalQualifier;
+import org.apache.calcite.sql.SqlJoin;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlLiteral;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
@@ -61,9 +64,16 @@ final class Rewrites {
       }
       return interval.literal(position);
     }
+    if (node instanceof SqlUnknownLiteral literal) {
+      return Literals.time(literal);
+    }
+    if (node instanceof SqlJoin join) {
+      return commaLast(join);
+    }
     if (!(node instanceof SqlBasicCall call)) {
       return null;
     }
+    check(call);
     if (COMPARISONS.contains(call.getKind())) {
       return comparison(call);
     }
@@ -91,6 +101,38 @@ final class Rewrites {
       case STRING_AGG -> stringAgg(call);
       default -> null;
     };
+  }
+
+  /** Refuses the calls that Calcite would get wrong. */
+  private static void check(SqlBasicCall call) {
+    // Its grammar reads a + b || c as a + (b || c).
+    if (Operators.isArithmetic(call)
+        && call.getOperandList().stream()
+            .anyMatch(side -> SqlUtil.isCallTo(side, SqlStdOperatorTable.CONCAT))) {
+      throw TableException.invalid("arithmetic beside || needs brackets, as in (a + 1) || 'x'");
+    }
+    // It shortens %% to %, whatever the escape is.
+    if (call.getKind() == SqlKind.LIKE
+        && call.operandCount() == 3
+        && call.operand(2) instanceof SqlCharStringLiteral escape
+        && "%".equals(escape.toValue())) {
+      throw TableException.invalid("the escape character can't be %s", "%");
+    }
+  }
+
+  /** Makes {@code a, b RIGHT JOIN c} join b and c first. The grammar goes from left to right. */
+  private static @Nullable SqlNode commaLast(SqlJoin join) {
+    if (!join.isNatural() && !join.getJoinType().generatesNullsOnLeft()) {
+      return null;
+    }
+    for (SqlJoin above = join; above.getLeft() instanceof SqlJoin below; above = below) {
+      if (below.getJoinType() == JoinType.COMMA) {
+        above.setLeft(below.getRight());
+        below.setRight(join);
+        return below;
+      }
+    }
+    return null;
   }
 
   private static @Nullable SqlNode shift(SqlBasicCall sum) {

@@ -143,8 +143,8 @@ final class Scalars {
 
   /** A number of rows. */
   long count(RexNode node) {
-    Object value = ((Literal) translate(node, List.of())).value();
-    if (value instanceof Long n) {
+    Literal count = (Literal) translate(node, List.of());
+    if (count.value() instanceof Long n && count.type().scale() == 0) {
       return n;
     }
     throw TableException.invalid("LIMIT and OFFSET take whole numbers");

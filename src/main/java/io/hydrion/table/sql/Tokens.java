@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
@@ -19,6 +20,13 @@ final class Tokens {
   /** The grammar has other forms of these, and takes some arguments for units. */
   private static final Pattern PLAIN_FUNCTION = Pattern.compile("(?i)DATE_?DIFF|DATE_PART");
 
+  /** Likely names that the grammar reserves for literals, or for features that we lack. */
+  private static final Pattern NAME =
+      Pattern.compile(
+          "(?i)DATE|TIME|TIMESTAMP|DATETIME|UUID|CALL|CURSOR|FINAL|GRANT|MEASURE|NEW|ORDINAL"
+              + "|PATTERN|RUNNING|SKIP|SNAPSHOT|STREAM|VARIANT|(MON|TUES|WEDNES|THURS|FRI|SATUR|SUN)DAY");
+
+  private static final Pattern CAST = Pattern.compile("(?i)(TRY_|SAFE_)?CAST");
   private static final Pattern UNIT =
       Pattern.compile("(?i)(YEAR|QUARTER|MONTH|WEEK|DAY|HOUR|MINUTE|SECOND)S?");
   private static final Pattern SMALL_UNIT = Pattern.compile("(?i)(MILLI|MICRO)SECONDS?");
@@ -52,6 +60,7 @@ final class Tokens {
     for (int i = 0; i + 2 < all.size(); i++) {
       respell(all.subList(i, all.size()));
     }
+    respellWords(all);
     addMissingTables(all);
     Token last = parser.token;
     for (Token token : all) {
@@ -59,6 +68,53 @@ final class Tokens {
       last = token;
     }
     return parser;
+  }
+
+  /** The grammar confuses some names and keywords. The type of a cast stays as it is. */
+  private static void respellWords(List<Token> tokens) {
+    BitSet isCast = new BitSet(); // for each depth of brackets
+    int depth = tokens.getFirst().kind == SqlBabelParserImpl.LPAREN ? 1 : 0;
+    for (int i = 1; i + 1 < tokens.size() && depth >= 0; i++) {
+      Token before = tokens.get(i - 1);
+      if (tokens.get(i).kind == SqlBabelParserImpl.LPAREN) {
+        isCast.set(++depth, CAST.matcher(before.image).matches());
+      } else if (tokens.get(i).kind == SqlBabelParserImpl.RPAREN) {
+        depth--;
+      } else if (before.kind != SqlBabelParserImpl.AS || !isCast.get(depth)) {
+        respellWord(before, tokens.subList(i, tokens.size()));
+      }
+    }
+  }
+
+  /** Looks at the first of two or more tokens. */
+  private static void respellWord(Token before, List<Token> tokens) {
+    Token word = tokens.get(0);
+    Token next = tokens.get(1);
+    if (NAME.matcher(word.image).matches()
+        && !isString(next)
+        && next.kind != SqlBabelParserImpl.ZONE
+        && next.kind != SqlBabelParserImpl.LPAREN) {
+      word.kind = SqlBabelParserImpl.IDENTIFIER;
+    }
+    switch (word.image.toUpperCase(Locale.ROOT)) {
+      case "SEMI", "ANTI" -> {
+        if (next.kind == SqlBabelParserImpl.JOIN) {
+          throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
+        }
+      }
+      case "ISNULL", "NOTNULL" -> {
+        if (before.kind != SqlBabelParserImpl.AS
+            && before.kind != SqlBabelParserImpl.DOT
+            && next.kind != SqlBabelParserImpl.LPAREN) {
+          tokens.set(0, token(SqlBabelParserImpl.NULL, word));
+          if (word.image.equalsIgnoreCase("NOTNULL")) {
+            tokens.addFirst(token(SqlBabelParserImpl.NOT, word));
+          }
+          tokens.addFirst(token(SqlBabelParserImpl.IS, word));
+        }
+      }
+      default -> {}
+    }
   }
 
   /** The grammar has no WHERE without FROM. Such a query gets a table of one row. */

@@ -1,19 +1,34 @@
 package io.hydrion.table.sql;
 
+import io.hydrion.table.data.TableException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlDynamicParam;
+import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlJoin;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.jspecify.annotations.Nullable;
 
 /** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
 final class Validator extends SqlValidatorImpl {
+  /** The functions without brackets. Calcite has more, which would hide columns such as user. */
+  private static final Pattern CLOCK =
+      Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
+
   private final Runnable check;
 
   Validator(SqlValidatorCatalogReader catalog, SqlTypes types, Config config, Runnable check) {
@@ -87,5 +102,100 @@ final class Validator extends SqlValidatorImpl {
             mayBeDays ? typeFactory.createSqlType(SqlTypeName.INTEGER) : type, scope, operand);
       }
     }
+  }
+
+  @Override
+  public @Nullable SqlCall makeNullaryCall(SqlIdentifier name) {
+    return CLOCK.matcher(name.names.getLast()).matches() ? super.makeNullaryCall(name) : null;
+  }
+
+  private Names names(SqlSelect select) {
+    return new Names(Objects.requireNonNull(getRawSelectScope(select)));
+  }
+
+  @Override
+  protected void validateSelect(SqlSelect select, RelDataType target) {
+    super.validateSelect(select, target);
+    select.getOperandList().forEach(names(select)::checkAggregates);
+  }
+
+  @Override
+  protected void validateOrderList(SqlSelect select) {
+    SqlNodeList keys = select.getOrderList();
+    if (keys != null) {
+      select.setOrderBy(
+          new SqlNodeList(
+              keys.stream().map(names(select)::sortKey).toList(), keys.getParserPosition()));
+    }
+    super.validateOrderList(select);
+  }
+
+  @Override
+  protected void validateHavingClause(SqlSelect select) {
+    if (select.getHaving() != null && select.getGroup() != null) {
+      select.setHaving(names(select).having(select.getHaving(), select.getGroup()));
+    }
+    super.validateHavingClause(select);
+  }
+
+  @Override
+  protected void validateQualifyClause(SqlSelect select) {
+    if (select.getQualify() != null) {
+      select.setQualify(names(select).qualify(select.getQualify()));
+    }
+    super.validateQualifyClause(select);
+  }
+
+  @Override
+  protected void validateJoin(SqlJoin join, SqlValidatorScope scope) {
+    super.validateJoin(join, scope);
+    for (String column : commonColumns(join)) {
+      boolean padsLeft = join.getJoinType().generatesNullsOnLeft();
+      checkCommonColumn(column, join.getLeft(), padsLeft);
+      checkCommonColumn(column, join.getRight(), padsLeft);
+    }
+  }
+
+  private List<String> commonColumns(SqlJoin join) {
+    return Objects.requireNonNullElse(usingNames(join), List.of());
+  }
+
+  /** Calcite takes a column that three tables share from the first, which may have no row. */
+  private void checkCommonColumn(String column, SqlNode side, boolean padsLeft) {
+    check.run();
+    if (side instanceof SqlJoin join) {
+      if ((padsLeft || join.getJoinType().generatesNullsOnLeft())
+          && commonColumns(join).stream().anyMatch(column::equalsIgnoreCase)) {
+        throw TableException.invalid(
+            "a RIGHT or FULL join can't share its common column '%s' with another join: use ON",
+            column);
+      }
+      checkCommonColumn(column, join.getLeft(), padsLeft);
+      checkCommonColumn(column, join.getRight(), padsLeft);
+    }
+  }
+
+  /** Calcite follows only one reference to another window, and forgets the frame then. */
+  @Override
+  public SqlWindow resolveWindow(SqlNode node, SqlValidatorScope scope) {
+    SqlWindow own =
+        node instanceof SqlIdentifier name ? getWindowByName(name, scope) : (SqlWindow) node;
+    SqlWindow whole = own;
+    List<SqlWindow> seen = new ArrayList<>();
+    for (SqlIdentifier name = own.getRefName(); name != null; name = seen.getLast().getRefName()) {
+      check.run();
+      SqlWindow base = getWindowByName(name, scope);
+      if (seen.contains(base)) {
+        throw TableException.invalid("the window '%s' refers to itself", name);
+      }
+      if (!SqlWindow.isExcludeNoOthers(own.getExclude())) {
+        throw Scalars.unsupported("EXCLUDE");
+      }
+      seen.add(base);
+      whole = whole.overlay(base, this);
+      whole.setLowerBound(own.getLowerBound());
+      whole.setUpperBound(own.getUpperBound());
+    }
+    return whole;
   }
 }

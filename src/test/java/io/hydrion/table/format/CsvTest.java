@@ -153,6 +153,9 @@ class CsvTest {
           007,x_2,y          > column1,column2_007,x_2,y
           NA,1_2,3           > column1,column2_,1_2,3
           x,y_z,w            > x,y_z,w
+          c,2020,2021_x,1,2  > c,2020,2021_x,1,2
+          c,1950,2010_x,1,2  > column1,column2,column3_c,1950,2010_x,1,2
+          2020,2021_1999,    > column1,column2_2020,2021_1999,
           ,a,A,2020_0,1,2,3  > column1,a,A-2,2020_0,1,2,3
           __a,b__1,2__       > a,b_1,2
           """)
