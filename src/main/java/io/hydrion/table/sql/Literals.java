@@ -51,7 +51,8 @@ final class Literals {
         Instant time = Instant.EPOCH.plus(value(Type.TIMESTAMP, literal), ChronoUnit.MICROS);
         yield SqlLiteral.createTimestamp(
             SqlTypeName.TIMESTAMP,
-            TimestampString.fromMillisSinceEpoch(time.toEpochMilli()).withNanos(time.getNano()),
+            TimestampString.fromMillisSinceEpoch(1000 * time.getEpochSecond())
+                .withNanos(time.getNano()),
             FRACTION_DIGITS,
             literal.getParserPosition());
       }

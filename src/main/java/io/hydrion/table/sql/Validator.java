@@ -14,6 +14,7 @@ import org.apache.calcite.sql.SqlJoin;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.type.SqlTypeName;
@@ -107,6 +108,19 @@ final class Validator extends SqlValidatorImpl {
   @Override
   public @Nullable SqlCall makeNullaryCall(SqlIdentifier name) {
     return CLOCK.matcher(name.names.getLast()).matches() ? super.makeNullaryCall(name) : null;
+  }
+
+  /** Calcite fails to replace the inner query of {@code (... ORDER BY a) LIMIT 1} in place. */
+  @Override
+  protected SqlNode performUnconditionalRewrites(@Nullable SqlNode node, boolean underFrom) {
+    if (node instanceof SqlOrderBy outer && outer.query instanceof SqlOrderBy inner) {
+      check.run();
+      SqlNode query = performUnconditionalRewrites(inner, false);
+      node =
+          new SqlOrderBy(
+              outer.getParserPosition(), query, outer.orderList, outer.offset, outer.fetch);
+    }
+    return super.performUnconditionalRewrites(node, underFrom);
   }
 
   private Names names(SqlSelect select) {

@@ -159,11 +159,12 @@ class SqlChangesTest extends StoreServers {
             "INSERT INTO t VALUES (3, 'c')",
             "/**/UPDATE t SET id = 0",
             "--\rDELETE FROM t",
-            "//\n\tDROP TABLE t",
+            "--\n\tDROP TABLE t",
             "CREATE OR REPLACE TABLE t (a INT)")) {
       assertThat(sql(user, "t", statement)).startsWith("-NOPERM");
       assertThat(sql(user, "own t", statement)).contains("must be the first key");
     }
+    assertThat(sql(user, "own t", "//\nDROP TABLE t")).contains("neither a comment");
     assertThat(sql(user, "blind", "INSERT INTO blind SELECT id FROM blind")).startsWith("-NOPERM");
     assertThat(sql(user, "own blind", "INSERT INTO own TABLE blind")).startsWith("-NOPERM");
     assertThat(sql(user, "own t", "INSERT INTO own SELECT id FROM t")).isEqualTo("2");

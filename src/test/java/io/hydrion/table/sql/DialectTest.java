@@ -50,7 +50,6 @@ class DialectTest {
         "SELECT -a AS a FROM t QUALIFY ROW_NUMBER() OVER (ORDER BY a) = 1",
         "SELECT * FROM (SELECT a FROM t ORDER BY a DESC) LIMIT 2",
         ", w AS (SELECT a FROM t ORDER BY b DESC, a) SELECT a + 1 FROM w WHERE a > 1",
-        "(SELECT a FROM t ORDER BY a DESC) LIMIT 2",
         "SELECT (SELECT c FROM u WHERE u.a = t.a ORDER BY c) FROM t ORDER BY a",
         "SELECT (SELECT SUM(b + c) + SUM(b) FILTER (WHERE c = 1) FROM u) FROM t ORDER BY a",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
@@ -101,5 +100,12 @@ class DialectTest {
   void twoSlashes_doNotCutOffTheConditionOfAChange() {
     assertThatThrownBy(() -> new ChangeParser("DELETE FROM t WHERE a < 9 // 2", List.of()).parse())
         .hasMessageContaining("neither a comment");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"DESC) LIMIT 2", "LIMIT 1) LIMIT 3", "LIMIT 2) ORDER BY a DESC LIMIT 1"})
+  void queryInBrackets_takesAnotherLimit(String end) throws SQLException {
+    String sql = "(SELECT a FROM (VALUES (1), (2), (3)) t(a) ORDER BY a " + end;
+    assertThat(duck.actual(sql)).isEqualTo(duck.expected(sql));
   }
 }
