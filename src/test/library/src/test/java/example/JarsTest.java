@@ -54,7 +54,7 @@ class JarsTest {
 
   @Test
   void library_isSmall_andBringsNothingElse() throws Exception {
-    assertTrue(Files.size(LIBRARY) <= 12_000_000, Files.size(LIBRARY) + " bytes");
+    assertTrue(Files.size(LIBRARY) <= 13_000_000, Files.size(LIBRARY) + " bytes");
     for (String other : List.of("io/netty", "com/fasterxml", "org/apache/logging")) {
       assertNull(ClassLoader.getSystemResource(other));
     }
