@@ -3,6 +3,7 @@ package io.hydrion.backup;
 import io.hydrion.persistence.rdb.RdbReader;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
@@ -58,6 +59,12 @@ final class ValueDigest implements ValueSink {
   @Override
   public void string(RdbString value) {
     add('s', hash(value));
+  }
+
+  /** Only the type counts: the same commands need not give the same sketch on two servers. */
+  @Override
+  public void object(ModuleInput saved) {
+    add('o', saved.moduleName().hashCode());
   }
 
   @Override
