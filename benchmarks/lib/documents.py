@@ -22,7 +22,7 @@ def key(i):
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/json", description=__doc__)
     p.add_argument("--rounds", type=int, default=5)
-    p.add_argument("--requests", type=int, default=100_000, help="in a round (100000)")
+    p.add_argument("--requests", type=int, default=300_000, help="in a round (300000)")
     p.add_argument("--out", help="write the report there (default: results/json.md)")
     a = p.parse_args()
     need_tools("redis-benchmark")
@@ -40,12 +40,12 @@ def main():
         say(" ".join(map(str, rows[-1])))
 
     with Server("hydrion", commands()["hydrion"], core=server_core, args=("--bind", "127.0.0.1")) as server:
-        def cpu_us(command, keys):
+        def cpu_us(command, keys, requests=a.requests):
             samples = []
             for _ in range(2 * a.rounds):  # the first half warms up
                 before = server.cpu_ns()
-                Load(server, command, a.requests, keys, pipeline=16, core=load_core).finish()
-                samples.append((server.cpu_ns() - before) / 1e3 / a.requests)
+                Load(server, command, requests, keys, pipeline=16, core=load_core).finish()
+                samples.append((server.cpu_ns() - before) / 1e3 / requests)
             return samples[a.rounds:]
 
         def memory(case, target):
@@ -62,7 +62,7 @@ def main():
         add("GET of 1 KB, µs", plain)
         for path in (".", "$"):
             add(f"JSON.GET {path} of 1 KB / GET", [x / median(plain) for x in cpu_us(["JSON.GET", "k__rand_int__", path], 1000)], 3)
-        add("JSON.SET $ of 1 KB, µs", cpu_us(["JSON.SET", "k__rand_int__", "$", small], 1000))
+        add("JSON.SET $ of 1 KB, µs", cpu_us(["JSON.SET", "k__rand_int__", "$", small], 1000, a.requests // 4))
         for case, text, path, size in large:
             server.call("JSON.SET", "doc", "$", text)
             add(f"JSON.SET of a random field in {case}, µs", cpu_us(["JSON.SET", "doc", path, '"red"'], size), 20)

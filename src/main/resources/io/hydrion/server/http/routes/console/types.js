@@ -4,6 +4,7 @@
 // its reply. A row has a cell for each column. add(key, …fields), edit(key, row, value) and
 // remove(key, row) are commands; edit replaces the last cell. They reply nil or 0 if they do nothing.
 import {call, Failure, pairs} from './api.js';
+import {SKETCHES} from './sketch.js';
 
 const VALUE = {label: 'Value', isLong: true};
 
@@ -113,6 +114,7 @@ export const TYPES = {
     page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
     rows: ([columns, , items], from, count) => ({columns, ...ranked(rows => rows)(items, from, count)}),
   },
+  ...SKETCHES,
 };
 
 const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');

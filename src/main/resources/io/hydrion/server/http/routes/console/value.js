@@ -5,6 +5,7 @@ import {ask} from './dialog.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
 import {JsonValue} from './json.js';
+import {SKETCHES, SketchValue} from './sketch.js';
 import {change, changeIf, JSON_TYPE, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
@@ -142,7 +143,7 @@ export function Value({store, name, onChange}) {
         ? html`<${Empty} title="There is no such key">It may have expired, or been deleted or evicted.<//>`
         : html`
           <${Facts} facts=${{Type: html`<${Badge} tone="type ${type}">${typeLabel(type)}<//>`, Memory: size(bytes), Expires: ttl === -1 ? 'never' : `in ${duration(ttl)}`}} />
-          <${type === 'string' ? StringValue : type === JSON_TYPE ? JsonValue : Collection} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
+          <${type === 'string' ? StringValue : type === JSON_TYPE ? JsonValue : type in SKETCHES ? SketchValue : Collection} key=${type} ...${{store, name, type, version}} onChange=${changed} />`}
       <//>
     <//>`;
 }
