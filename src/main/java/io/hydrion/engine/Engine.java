@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.LFU_DECAY_TIME;
 import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
+import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
@@ -31,6 +32,7 @@ import io.hydrion.command.server.Shutdown;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.event.service.ClusterEvents;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.ReadMemory;
@@ -384,6 +386,7 @@ public final class Engine implements AutoCloseable {
         LFU_DECAY_TIME);
     settings.addListener(
         () -> context.keyspace().slabs().setZeroing(settings.get(SECURE_DELETE)), SECURE_DELETE);
+    settings.addListener(this::estimateHitRate, MAXMEMORY, MAXMEMORY_POLICY);
     settings.addListener(context.clientMemory()::updateAll, MAXMEMORY_CLIENTS);
     settings.addListener(
         () ->
@@ -410,6 +413,18 @@ public final class Engine implements AutoCloseable {
     persistence.rdbSaver().start();
     persistence.durability().aofRewriter().start();
     persistence.durability().applySettings();
+  }
+
+  private void estimateHitRate() {
+    StatsCollector counters = context.telemetry().counters();
+    boolean evicts = context.settings().get(MAXMEMORY_POLICY) != MaxmemoryPolicy.NOEVICTION;
+    context
+        .keyspace()
+        .stores()
+        .estimateFor(
+            evicts ? context.settings().get(MAXMEMORY) : 0,
+            () -> counters.sinceStart(stats -> stats.keyspaceHits),
+            () -> counters.sinceStart(stats -> stats.keyspaceMisses));
   }
 
   private void startBudget() {

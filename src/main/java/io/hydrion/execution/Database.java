@@ -169,7 +169,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Shows a read or a change of a key to its store's estimate of the hit rate. */
   private void sample(Entry entry, boolean isRead, boolean exists) {
-    MissRatioCurve curve = curve();
+    MissRatioCurve curve = stores.curve(index);
     if (curve != null && curve.follows(entry.hash())) {
       long bytes = exists ? partition(entry).bytesOf(entry) : 0;
       long expireAt = exists ? entry.expireAt() : Partition.NEVER;
@@ -179,11 +179,6 @@ public final class Database implements AggregateValue.Owner {
         curve.changed(entry.hash(), bytes, expireAt, worker.nowMillis());
       }
     }
-  }
-
-  private @Nullable MissRatioCurve curve() {
-    NamedStore store = stores.of(index);
-    return store == null ? null : store.curve();
   }
 
   /** Notes the deletion of a key that does not exist: with more memory, it might. */
@@ -964,7 +959,7 @@ public final class Database implements AggregateValue.Owner {
    * @param lazily whether Redis would free them in the background
    */
   public void flush(boolean lazily) {
-    MissRatioCurve curve = curve();
+    MissRatioCurve curve = stores.curve(index);
     if (curve != null) {
       curve.flushed();
     }

@@ -5,7 +5,6 @@ import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
-import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import java.util.ArrayList;
@@ -107,14 +106,11 @@ public final class StoreReport {
           store.sumCold(cold -> cold.filter().falsePositivesPerMillion())
               / Math.max(1, store.sumCold(cold -> 1)));
     }
-    MissRatioCurve curve = store.curve();
-    if (curve != null) {
-      curve
-          .hitRatios()
-          .forEach(
-              (scale, ratio) ->
-                  fields.put(ESTIMATE + scale + "x", String.format(Locale.ROOT, "%.4f", ratio)));
-    }
+    store
+        .hitRatios()
+        .forEach(
+            (scale, ratio) ->
+                fields.put(ESTIMATE + scale + "x", String.format(Locale.ROOT, "%.4f", ratio)));
     return fields;
   }
 

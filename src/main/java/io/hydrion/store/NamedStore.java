@@ -9,6 +9,7 @@ import io.hydrion.store.tier.Compressor;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
@@ -105,6 +106,12 @@ public final class NamedStore implements EvictionPolicy.Store {
   /** Null if it has no limit. */
   public @Nullable MissRatioCurve curve() {
     return curve;
+  }
+
+  /** See {@link MissRatioCurve#hitRatios}. Database 0 without a limit stands for the server. */
+  public Map<String, Double> hitRatios() {
+    MissRatioCurve shown = database == 0 ? keyspace.stores().curve(0) : curve;
+    return shown == null ? Map.of() : shown.hitRatios();
   }
 
   /** The policy that goes with some options; {@link StoreOptions#AUTOMATIC}: the server's. */

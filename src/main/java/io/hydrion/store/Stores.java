@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -41,6 +42,9 @@ public final class Stores {
     void visit(int database, ColdKeys cold);
   }
 
+  /** Below this maxmemory, an estimate of the hit rate would take too much of it. */
+  private static final long ESTIMATED_MIN = 8 << 20;
+
   private final Keyspace keyspace;
   private final int plain;
   private final int capacity;
@@ -53,6 +57,7 @@ public final class Stores {
   private volatile int databases;
   private volatile boolean isUsed;
   private volatile Consumer<String> onDrop = name -> {};
+  private volatile @Nullable MissRatioCurve serverCurve;
   private volatile EvictionPolicy serverPolicy = new RedisPolicy(MaxmemoryPolicy.NOEVICTION, 0, 0);
 
   private volatile @Nullable Tier tier;
@@ -169,6 +174,7 @@ public final class Stores {
   public long overhead() {
     long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum()};
     all.forEach(store -> sum[0] += store.curve() instanceof MissRatioCurve of ? of.memory() : 0);
+    sum[0] += serverCurve instanceof MissRatioCurve of ? of.memory() : 0;
     if (tier instanceof Tier open) {
       sum[0] += open.disk.engineMemory() + open.disk.tombstoneMemory();
       forEachCold((database, cold) -> sum[0] += cold.overhead());
@@ -183,6 +189,30 @@ public final class Stores {
 
   public void setServerPolicy(EvictionPolicy value) {
     serverPolicy = value;
+  }
+
+  /**
+   * Begins to estimate the hit rate of all databases that have no limit of their own.
+   *
+   * @param limit maxmemory, in bytes; 0 if the server evicts nothing
+   * @param hits counts those of all databases, and {@code misses} likewise
+   */
+  public void estimateFor(long limit, LongSupplier hits, LongSupplier misses) {
+    LongSupplier ownMisses = () -> misses.getAsLong() - ofLimited(NamedStore.Count.MISSES);
+    LongSupplier reads =
+        () -> hits.getAsLong() - ofLimited(NamedStore.Count.HITS) + ownMisses.getAsLong();
+    serverCurve = limit < ESTIMATED_MIN ? null : new MissRatioCurve(limit, reads, ownMisses);
+  }
+
+  private long ofLimited(NamedStore.Count count) {
+    return all.stream().mapToLong(store -> store.curve() == null ? 0 : store.counted(count)).sum();
+  }
+
+  /** The estimate that a database's keys are part of; null: none. */
+  public @Nullable MissRatioCurve curve(int database) {
+    NamedStore store = of(database);
+    MissRatioCurve own = store == null ? null : store.curve();
+    return own == null ? serverCurve : own;
   }
 
   /** The policy for a database's keys. */

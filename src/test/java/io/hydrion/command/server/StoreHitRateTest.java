@@ -72,6 +72,19 @@ class StoreHitRateTest extends StoreServers {
   }
 
   @Test
+  void plainCache_hasAnEstimateForMaxmemory_whichOtherStoresDoNotDisturb() {
+    Hydrion server =
+        start("a", "maxmemory 8mb", "maxmemory-policy allkeys-lru", "store s maxmemory 100kb");
+    double hits = read(server.client(), random.ints(80_000, 0, 14_000));
+    read(in(server, "s"), IntStream.range(0, 20_000));
+    assertThat(estimate(server, "default", "1")).isBetween(hits - 0.03, hits + 0.03);
+    assertThat(estimate(server, "default", "0.5")).isLessThan(hits - 0.15);
+    assertThat(estimate(server, "default", "2")).isGreaterThan(hits + 0.2);
+    check(server.client(), "CONFIG SET maxmemory 0", "OK");
+    assertThat(run(server.client(), "STORE.INFO default")).asString().doesNotContain("estimated");
+  }
+
+  @Test
   void estimate_isWhatStoresOfThoseSizesHit() {
     Hydrion server = start("a", "store half maxmemory 1mb", "store twice maxmemory 4mb");
     assertThat(run(server.client(), "STORE.INFO default")).asString().doesNotContain("estimated");

@@ -30,13 +30,14 @@ function Curve({store}) {
   const points = Object.entries(store)
     .map(([name, ratio]) => [+/^estimated_hit_ratio_(.*)x$/.exec(name)?.[1], +ratio]).filter(([scale]) => scale);
   if (points.length === 0) {
-    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'Only a store with a memory limit of its own has one.'}<//>`;
+    return html`<${Empty} title="No estimate">${store.maxmemory ? 'It comes when the store has been read.' : 'It needs reads and a memory limit: that of the store, or for default a maxmemory of 8 MB or more with a policy that evicts.'}<//>`;
   }
+  const limit = Number(store.maxmemory || store.serverLimit);
   const ratioAt = scale => percent(points.find(point => point[0] === scale)?.[1]);
   return html`
     <p>About <b>${ratioAt(1)}</b> of the reads hit with the present limit, <b>${ratioAt(2)}</b> would with twice the memory, and <b>${ratioAt(0.5)}</b> with half.</p>
-    <${Chart} key=${`${store.name} ${store.maxmemory}`} isDiscrete top=${1} format=${percent}
-      x=${points.map(([scale]) => Math.log2(scale))} formatX=${power => size(2 ** power * Number(store.maxmemory))}
+    <${Chart} key=${`${store.name} ${limit}`} isDiscrete top=${1} format=${percent}
+      x=${points.map(([scale]) => Math.log2(scale))} formatX=${power => (limit ? size(2 ** power * limit) : `${2 ** power}×`)}
       series=${[{name: 'estimated hit rate', values: points.map(([, ratio]) => ratio)}]} />`;
 }
 
