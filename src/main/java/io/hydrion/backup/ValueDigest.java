@@ -1,12 +1,19 @@
 package io.hydrion.backup;
 
+import io.hydrion.json.Json;
+import io.hydrion.json.JsonBudget;
+import io.hydrion.json.JsonCursor;
+import io.hydrion.json.JsonKind;
+import io.hydrion.json.service.JsonValue;
 import io.hydrion.persistence.rdb.RdbReader;
 import io.hydrion.persistence.rdb.ValueSink;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
+import java.io.IOException;
 
 /**
  * A hash of what a value contains, whatever its encoding. It leaves out what replication does not
@@ -61,10 +68,29 @@ final class ValueDigest implements ValueSink {
     add('s', hash(value));
   }
 
-  /** Only the type counts: the same commands need not give the same sketch on two servers. */
+  /** Of a sketch only the type counts: the same commands need not give the same on two servers. */
   @Override
   public void object(ModuleInput saved) {
     add('o', saved.moduleName().hashCode());
+    if (saved.moduleName().equals(JsonValue.TYPE.moduleName())) {
+      try {
+        addJson(0, ((JsonValue) JsonValue.TYPE.loader().load(saved, Long.MAX_VALUE)).document());
+      } catch (IOException e) {
+        throw new RdbFormatException(String.valueOf(e.getMessage()));
+      }
+    }
+  }
+
+  /**
+   * Adds each value with a hash of its path, so the order of an object's members does not count.
+   */
+  private void addJson(long path, Json value) {
+    JsonKind kind = value.kind();
+    add('j', path, kind.isContainer() ? kind.label().hashCode() : SeededHash.of(value.toBytes()));
+    for (JsonCursor member = new JsonCursor(value, JsonBudget.unlimited()); member.next(); ) {
+      long step = kind == JsonKind.OBJECT ? SeededHash.of(member.name().toBytes()) : member.index();
+      addJson(SeededHash.of(SeededHash.of(path) + step), member.value());
+    }
   }
 
   @Override
