@@ -16,7 +16,7 @@ final class StreamBlock {
    *   4 bytes   bytes in use, including these fields
    *   16 bytes  the ID of the first entry that was added
    *   4 bytes   number of entries
-   *   4 bytes   number of deleted entries that are still here
+   *   4 bytes   number of deleted entries, including those that have been removed
    *   4 bytes   the size of Redis's listpack for the same entries, without the two counts: it
    *             determines when a block is full, so that trimming whole blocks leaves the same
    *             entries as in Redis
@@ -245,6 +245,61 @@ final class StreamBlock {
       rest >>>= 7;
     }
     return at + size;
+  }
+
+  /** The size of the deleted entries that are still in a block. */
+  static int deletedBytes(byte[] a, int at) {
+    int bytes = 0;
+    int end = at + Bytes.getInt(a, at + USED);
+    for (int i = at + Bytes.getInt(a, at + START), next; i < end; i = next) {
+      next = behind(a, i);
+      bytes += (a[i] & GONE) == 0 ? 0 : next - i;
+    }
+    return bytes;
+  }
+
+  /**
+   * Moves the live entries together. The last entry's ID stays in any case, since trimming goes by
+   * it.
+   *
+   * @return the bytes in use
+   */
+  static int removeDeleted(byte[] a, int at) {
+    int end = at + Bytes.getInt(a, at + USED);
+    int to = at + Bytes.getInt(a, at + START);
+    for (int i = to, next; i < end; i = next) {
+      next = behind(a, i);
+      if ((a[i] & GONE) == 0) {
+        System.arraycopy(a, i, a, to, next - i);
+        to += next - i;
+      } else if (next == end) {
+        int id = idAt(a, i);
+        int idBytes = fieldsAt(a, i) - id;
+        a[to] = GONE;
+        int place = Varint.put(a, to + 1, idBytes);
+        System.arraycopy(a, id, a, place, idBytes);
+        to = putTrailer(a, place + idBytes, place + idBytes - to);
+      }
+    }
+    Bytes.putInt(a, at + USED, to - at);
+    return to - at;
+  }
+
+  // ---- positions
+
+  /** The start of an entry's ID. */
+  static int idAt(byte[] a, int entry) {
+    return entry + 1 + Varint.size(Varint.get(a, entry + 1));
+  }
+
+  static int fieldsAt(byte[] a, int entry) {
+    int id = idAt(a, entry);
+    int seq = id + wideSize(getWide(a, id));
+    return seq + wideSize(getWide(a, seq));
+  }
+
+  static int fieldsEnd(byte[] a, int entry) {
+    return idAt(a, entry) + (int) Varint.get(a, entry + 1);
   }
 
   /** The start of the entry that ends at a position. */

@@ -2,6 +2,9 @@ package io.hydrion.store.stream;
 
 import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
 import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
+import static io.hydrion.store.stream.StreamBlock.fieldsAt;
+import static io.hydrion.store.stream.StreamBlock.fieldsEnd;
+import static io.hydrion.store.stream.StreamBlock.idAt;
 
 import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
@@ -13,7 +16,6 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Varint;
 import java.util.Arrays;
 import java.util.function.Consumer;
 
@@ -148,9 +150,7 @@ public final class StreamBlocks {
     }
     int old = Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
     long ample = old < 1 << 16 ? 2L * old : old + (old >> 2);
-    int fresh = moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
-    overflow.putInt(LAST_BLOCK, fresh);
-    return fresh;
+    return moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
   }
 
   /** Moves a block to an arena block of another size. */
@@ -169,6 +169,9 @@ public final class StreamBlocks {
             Bytes.getLong(to, toAt + StreamBlock.MS), Bytes.getLong(to, toAt + StreamBlock.SEQ));
     assert found;
     Bytes.putInt(tree.bytes(), tree.value(), fresh);
+    if (block == lastBlock()) {
+      overflow.putInt(LAST_BLOCK, fresh);
+    }
     overflow.free(block, old);
     return fresh;
   }
@@ -207,7 +210,7 @@ public final class StreamBlocks {
     Bytes.putInt(tree.bytes(), tree.value(), block);
   }
 
-  /** Frees the unused room of a block that will get no more entries. */
+  /** Frees the unused room of a block. */
   private void trimBlock(int block) {
     byte[] a = overflow.chunk(block);
     int at = overflow.offset(block);
@@ -240,6 +243,7 @@ public final class StreamBlocks {
       markDeleted(block, cursor.entry());
       Bytes.putInt(a, at + StreamBlock.LIVE, live);
       Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
+      compact(block);
     }
     overflow.putLong(LENGTH, length() - 1);
   }
@@ -252,14 +256,15 @@ public final class StreamBlocks {
     overflow.wipe(block, fieldsAt(a, entry) - at, fieldsEnd(a, entry) - at);
   }
 
-  private static int fieldsAt(byte[] a, int entry) {
-    int id = idAt(a, entry);
-    int seq = id + StreamBlock.wideSize(StreamBlock.getWide(a, id));
-    return seq + StreamBlock.wideSize(StreamBlock.getWide(a, seq));
-  }
-
-  private static int fieldsEnd(byte[] a, int entry) {
-    return idAt(a, entry) + (int) Varint.get(a, entry + 1);
+  /** Frees the deleted entries of a block once they take a quarter of it. The block may move. */
+  private void compact(int block) {
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
+    int used = Bytes.getInt(a, at + StreamBlock.USED);
+    if (StreamBlock.deletedBytes(a, at) >= used / 4) {
+      overflow.wipe(block, StreamBlock.removeDeleted(a, at), used);
+      trimBlock(block);
+    }
   }
 
   /** Frees the block at the tree's cursor. */
@@ -381,6 +386,7 @@ public final class StreamBlocks {
         dropBlock(block);
         more = at.ceiling(blockMs, blockSeq);
       } else {
+        compact(block);
         more = isWhole && at.next();
       }
     }
@@ -404,11 +410,6 @@ public final class StreamBlocks {
     int seqAt = place + StreamBlock.wideSize(StreamBlock.getWide(a, place));
     return Bytes.getLong(a, block + StreamBlock.SEQ)
         + StreamBlock.unzigzag(StreamBlock.getWide(a, seqAt));
-  }
-
-  /** The start of an entry's ID. */
-  private static int idAt(byte[] a, int entry) {
-    return entry + 1 + Varint.size(Varint.get(a, entry + 1));
   }
 
   // ---- Redis's memory layout

@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Streams and their groups beside plain maps of Java, at random. */
 class StreamModelTest extends ModelTest {
@@ -88,6 +90,27 @@ class StreamModelTest extends ModelTest {
       groups.clear();
       pending.clear();
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, false", "200, false", "200, true"})
+  void entriesDeletedAmongOthers_freeTheirMemory(int length, boolean isTrimmed) {
+    List<String> words = List.of("field", "x".repeat(length));
+    for (int ms = 1; ms <= 5000; ms++) {
+      stream().append(ms, 0, Words.of(words), 0, 2);
+      model.put(new Id(ms, 0), words);
+    }
+    long before = partition.memory();
+    if (isTrimmed) {
+      stream().trimAllowed(false, 0, 0, 0, (ms, seq) -> ms % 10 != 0);
+    } else {
+      model.keySet().stream()
+          .filter(id -> id.ms % 10 != 0)
+          .forEach(id -> stream().delete(id.ms, 0));
+    }
+    model.keySet().removeIf(id -> id.ms % 10 != 0);
+    check();
+    assertThat(partition.memory()).isLessThan(before / 3);
   }
 
   private void append(int shape) {
