@@ -9,6 +9,9 @@ public final class User {
   private final String name;
   private volatile AclRules rules;
 
+  /** Its part of {@link Users#memory}; guarded by the lock of {@link Users}. */
+  long countedBytes;
+
   User(String name, AclRules rules) {
     this.name = name;
     this.rules = rules;

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.USER;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.ConfigException;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
 import org.apache.logging.log4j.LogManager;
@@ -43,6 +45,10 @@ public final class Users {
 
   /** The name with which other nodes log in. No user can have it, as it contains a space. */
   public static final String NODE = "cluster node";
+
+  // Estimates of the objects that a user, and each of its rules, take besides their text.
+  private static final int USER_BYTES = 512;
+  private static final int RULE_BYTES = 96;
 
   /** Is notified of changes that affect clients. */
   public interface Clients {
@@ -65,6 +71,7 @@ public final class Users {
   private final Map<String, User> byName = new ConcurrentSkipListMap<>();
   private final User defaultUser;
   private final User node;
+  private final AtomicLong memory = new AtomicLong();
   private volatile BiConsumer<String, @Nullable AclRules> onChange = (name, rules) -> {};
   private volatile Clients clients =
       new Clients() {
@@ -180,6 +187,21 @@ public final class Users {
     } else {
       byName.put(name, new User(name, rules));
     }
+    count(name, rules);
+  }
+
+  /** About how many bytes the users take, without a default user that has not been changed. */
+  public long memory() {
+    return memory.get();
+  }
+
+  private synchronized void count(String name, AclRules rules) {
+    User user = requireNonNull(byName.get(name));
+    String text = rules.toString();
+    long ruleCount = text.chars().filter(c -> c == ' ').count();
+    long bytes = USER_BYTES + name.length() + 2L * text.length() + RULE_BYTES * ruleCount;
+    memory.addAndGet(bytes - user.countedBytes);
+    user.countedBytes = bytes;
   }
 
   /** Sets the listener for changes. */
@@ -358,6 +380,7 @@ public final class Users {
 
   private void put(String name, AclRules rules) {
     User user = byName.putIfAbsent(name, new User(name, rules));
+    count(name, rules);
     onChange.accept(name, rules);
     if (user != null) {
       change(user, rules);
@@ -377,6 +400,7 @@ public final class Users {
   public synchronized boolean remove(String name) {
     User user = byName.remove(name);
     if (user != null) {
+      memory.addAndGet(-user.countedBytes);
       onChange.accept(name, null);
       clients.removed(user);
     }

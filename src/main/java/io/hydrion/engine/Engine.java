@@ -416,6 +416,7 @@ public final class Engine implements AutoCloseable {
     budget.register(Part.KEYS, context.keyspace()::memory);
     budget.register(Part.STORES, context.keyspace().stores()::overhead);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
+    budget.register(Part.USERS, context.users()::memory);
     budget.register(Part.EVENTS, events::indexMemory);
     budget.register(Part.APPENDS, events::appendsMemory);
     budget.register(

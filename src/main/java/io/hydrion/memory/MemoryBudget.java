@@ -27,6 +27,8 @@ public final class MemoryBudget implements AutoCloseable {
     STORES(Charge.RESIDENT),
     /** The code of scripts and functions. */
     SCRIPTS(Charge.RESIDENT),
+    /** Users and their rules, estimated. */
+    USERS(Charge.RESIDENT),
     /** The replication backlog, up to repl-backlog-size. */
     BACKLOG(Charge.RESIDENT),
     /** The index of the event store. */

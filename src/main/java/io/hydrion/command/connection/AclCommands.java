@@ -48,6 +48,12 @@ public final class AclCommands {
   /** A user is not added to a heap with less room than this, in bytes. */
   private static final int HEADROOM = 64 << 10;
 
+  /** Users may take a quarter of the memory limit, or this many bytes if that is more. */
+  private static final long USERS_BYTES_MIN = 4 << 20;
+
+  /** Beyond that, a request of this many bytes may still change a user, as to revoke its rights. */
+  private static final int SMALL_CHANGE_BYTES = 1024;
+
   private static final String HELP =
       """
       CAT [<category>]
@@ -328,6 +334,11 @@ public final class AclCommands {
     }
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
+    long most = Math.max(USERS_BYTES_MIN, request.worker().context().budget().limit() / 4);
+    if (users().memory() + 2L * request.byteCount() > most
+        && (request.byteCount() > SMALL_CHANGE_BYTES || users().find(name) == null)) {
+      throw new CommandError("OOM users may take at most a quarter of the memory limit");
+    }
     SharedState shared = sharedState.get();
     if (shared == null) {
       replyOk(users().set(name, rules), out);

@@ -63,6 +63,24 @@ class EvictionTest {
   }
 
   @Test
+  void users_countInTheBudget_andLeaveMostOfItToTheKeys() {
+    client.call("CONFIG", "SET", "maxmemory", "20mb");
+    String pattern = "~" + "x".repeat(100_000);
+    for (int i = 0; i < 40; i++) {
+      client.call("ACL", "SETUSER", "u" + i, "on", pattern);
+    }
+    engine.context().budget().refresh();
+    assertThat(engine.context().budget().charged()).isBetween(4L << 20, 6L << 20);
+    assertThat(client.call("ACL", "SETUSER", "u0", pattern + "y")).asString().contains("OOM");
+    assertThat(client.call("ACL", "SETUSER", "u0", "off")).isEqualTo("OK");
+    for (int i = 0; i < 40; i++) {
+      client.call("ACL", "DELUSER", "u" + i);
+    }
+    engine.context().budget().refresh();
+    assertThat(engine.context().budget().charged()).isLessThan(100_000);
+  }
+
+  @Test
   void timeLimit_growsWithTheTenacity() {
     assertThat(Eviction.timeLimitNs(0)).isZero();
     assertThat(Eviction.timeLimitNs(10)).isEqualTo(500_000);
