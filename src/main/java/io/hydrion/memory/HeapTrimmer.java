@@ -143,8 +143,10 @@ public final class HeapTrimmer {
     long usual = USUAL_BYTES + held / 50;
     // The level sinks slowly, so that what survived the last cycle is looked at again.
     level = Math.min(level - Math.max(0, level - usual) / 64, excess);
-    long urgency =
-        (excess - level) / (SLACK_BYTES + held / 128) + (isRequested ? TIME_SHARE / 4 : 0);
+    long slack = SLACK_BYTES + held / 128;
+    // Dropped slabs are a sure gain, also those that have raised the level during the last cycle.
+    long sure = DROPPED.get() / (2 * slack) * TIME_SHARE / 2;
+    long urgency = (excess - level) / slack + sure + (isRequested ? TIME_SHARE / 4 : 0);
     if (urgency > 0 && System.nanoTime() - endNs >= TIME_SHARE * durationNs / urgency) {
       cycle();
     }

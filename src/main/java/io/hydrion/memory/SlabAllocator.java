@@ -47,6 +47,9 @@ public final class SlabAllocator {
   /** A pass takes at least this many slabs, since the sparsest may just be the one being filled. */
   private static final int EVACUATED_MIN = 3;
 
+  /** After this many large spans of about one length in a row, more of them are expected. */
+  private static final int STREAK_MIN = 4;
+
   /** An empty slab survives this many calls of {@link #trim}. */
   private static final int IDLE_TICKS_MAX = 20;
 
@@ -61,7 +64,9 @@ public final class SlabAllocator {
     final SlabAllocator allocator;
     final byte[] array;
     final long id;
-    final boolean isDedicated;
+
+    /** Whether it is for one span only. That may change while it is empty. */
+    boolean isDedicated;
 
     /** The span at offset 0, which coalescing and splitting never replace. */
     final Span first;
@@ -95,6 +100,8 @@ public final class SlabAllocator {
   private final Fragmentation fragmentation = new Fragmentation();
   private @Nullable Executor background;
   private boolean isPreparing;
+  private int streakLength;
+  private int streak;
   private long nextId;
   private long spanBytes;
   private volatile long reservedBytes;
@@ -246,19 +253,34 @@ public final class SlabAllocator {
   }
 
   private synchronized @Nullable Span reuse(int length) {
-    Span found = length > SHARED_MAX ? emptyDedicated(length) : bestFit(length);
+    if (length > SMALL_MAX) {
+      boolean isAlike = Math.abs(length - streakLength) <= length / 8;
+      streak = isAlike ? Math.min(streak + 1, STREAK_MIN) : 1;
+      streakLength = length;
+    }
+    Span found = length > SHARED_MAX ? null : bestFit(length);
     while (found != null && isWorthReplacing(found.slab, length)) {
       drop(found.slab);
       found = bestFit(length);
     }
-    return found == null ? null : cut(found, length);
+    if (found == null) {
+      found = takeEmpty(length);
+    }
+    if (found != null) {
+      return cut(found, length);
+    }
+    // Empty slabs would pile up under a value that keeps growing.
+    while (reservedBytes - activeBytes > activeBytes / 8) {
+      drop(empty.iterator().next());
+    }
+    return null;
   }
 
   /** Whether spans of this length would fill an empty slab badly. A few such slabs do no harm. */
   private boolean isWorthReplacing(Slab slab, int length) {
     int size = slab.array.length;
     return slab.usedBytes == 0
-        && !slab.isDedicated
+        && streak == STREAK_MIN
         && size < reservedBytes / 8
         && fitted(size, length) < size - size / 8;
   }
@@ -268,15 +290,24 @@ public final class SlabAllocator {
     return free.ceiling(probe);
   }
 
-  private @Nullable Span emptyDedicated(int length) {
+  /** The shortest empty slab that suits a span, whatever it was made for. */
+  private @Nullable Span takeEmpty(int length) {
+    boolean isDedicated = length > SHARED_MAX;
+    long most = isDedicated ? (long) length + length / 8 : Math.min(slabMax(), reservedBytes / 8);
+    Slab best = null;
     for (Slab slab : empty) {
-      int excess = slab.array.length - length;
-      if (slab.isDedicated && excess >= 0 && excess <= length / 8) {
-        return slab.first;
+      int size = slab.array.length;
+      if (size >= length && size <= most && (isDedicated || !isWorthReplacing(slab, length))) {
+        best = slab;
+        most = size;
       }
     }
-    releaseEmpty(); // they would pile up under a value that keeps growing
-    return null;
+    if (best == null) {
+      return null;
+    }
+    free.remove(best.first);
+    best.isDedicated = isDedicated;
+    return best.first;
   }
 
   private Span cut(Span span, int length) {
@@ -385,12 +416,15 @@ public final class SlabAllocator {
     }
     // A large server has large slabs in any case, so that they still fit when values grow.
     long least = Math.min(reservedBytes / 16, SLAB_MAX / 2);
-    int most = Math.clamp(Heap.capacity() / 48, SLAB_USUAL, SLAB_MAX);
-    int ideal = Math.clamp(Math.max((long) length * SPANS_PER_SLAB, least), SLAB_USUAL, most);
+    int ideal = Math.clamp(Math.max((long) length * SPANS_PER_SLAB, least), SLAB_USUAL, slabMax());
     int wanted = Math.clamp(reservedBytes / 4, SLAB_MIN, ideal);
     return length <= SMALL_MAX
         ? powerOfTwo(Math.max(wanted, 3 * length))
         : fitted(Math.max(powerOfTwo(wanted), 3 * length), length);
+  }
+
+  private static int slabMax() {
+    return Math.clamp(Heap.capacity() / 48, SLAB_USUAL, SLAB_MAX);
   }
 
   private static int powerOfTwo(int bytes) {
@@ -419,7 +453,7 @@ public final class SlabAllocator {
       return;
     }
     int bytes = slabBytes(length);
-    if (bestFit(bytes) == null) {
+    if (bestFit(bytes) == null && empty.stream().allMatch(slab -> slab.array.length < length)) {
       isPreparing = true;
       background.execute(() -> prepared(heap.allocate(bytes, false), bytes));
     }

@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.IntSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,6 +21,7 @@ class SlabAllocatorTest {
 
   private long heapLeft = Long.MAX_VALUE;
   private int arrays;
+  private final Deque<Runnable> tasks = new ArrayDeque<>();
   private final SlabAllocator slabs =
       new SlabAllocator(
           (length, usesReserve) -> {
@@ -132,6 +134,51 @@ class SlabAllocatorTest {
     }
     compact(new ArrayList<>(cache));
     assertThat(slabs.activeBytes()).isLessThan(236L * MB);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 8, 20", "8, 14, 50"})
+  void largeValuesOfMixedSizes_mostlyReuseSlabs(int leastMb, int mostMb, int newPercentMax) {
+    slabs.prepareOn(tasks::add);
+    SplittableRandom random = new SplittableRandom(1);
+    List<Span> cache = new ArrayList<>();
+    IntSupplier sizes = () -> random.nextInt(leastMb * MB, mostMb * MB);
+    churn(cache, 400, sizes);
+    assertThat(churn(cache, 1000, sizes)).isLessThan(10L * MB * newPercentMax);
+  }
+
+  @Test
+  void smallValuesThatReplaceLargeOnes_takeTheirSlabs() {
+    List<Span> cache = new ArrayList<>();
+    churn(cache, 256, () -> 9 * MB);
+    assertThat(churn(cache, 256, () -> 100_000)).isLessThan(32L * MB);
+  }
+
+  @Test
+  void valueThatKeepsGrowing_leavesNoPileOfEmptySlabs() {
+    for (int size = 9 * MB; size < 20 * MB; size += 2 * MB) {
+      allocate(size).release();
+      assertThat(slabs.reservedBytes()).isLessThan(size + 2L * MB);
+    }
+  }
+
+  /** Writes to a cache of 256 MB, and returns how many bytes that has taken from the heap. */
+  private long churn(List<Span> cache, long megabytes, IntSupplier sizes) {
+    long before = heapLeft;
+    for (long written = 0; written < megabytes * MB; written += cache.getLast().length()) {
+      cache.add(allocate(sizes.getAsInt()));
+      while (slabs.spanBytes() > 256 * MB) {
+        cache.removeFirst().release();
+      }
+      if (cache.getLast().length() > MB && slabs.beginEvacuation(Effort.NORMAL)) {
+        cache.replaceAll(span -> span.isEvacuating() ? move(span) : span);
+        slabs.endEvacuation();
+      }
+      while (!tasks.isEmpty()) {
+        tasks.remove().run();
+      }
+    }
+    return before - heapLeft;
   }
 
   private void compact(List<Span> kept) {
