@@ -1,6 +1,7 @@
 package io.hydrion.command;
 
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
@@ -71,7 +72,8 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size);
+    boolean usesReserve = fullPageBytes + size <= SlabAllocator.SMALL_MAX;
+    byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size, usesReserve);
     full = next == null;
     page = next == null ? Bytes.EMPTY : next;
   }

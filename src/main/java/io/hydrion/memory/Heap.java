@@ -74,7 +74,15 @@ public final class Heap {
 
   /** Whether this many more bytes fit, with a margin for everything else. */
   public static boolean hasRoomFor(long bytes) {
-    return (bytes >= 0 && bytes < SMALL) || fits(bytes);
+    return (bytes >= 0 && bytes < SMALL) || fits(bytes - credit(bytes));
+  }
+
+  /**
+   * How much of the margin a buffer of this size may use. The slabs of a full server take all of
+   * the capacity, and ordinary commands still have to work.
+   */
+  private static long credit(long bytes) {
+    return bytes < SlabAllocator.SMALL_MAX ? reserve() / 2 : 0;
   }
 
   private static boolean fits(long bytes) {
@@ -90,7 +98,7 @@ public final class Heap {
       if (!fitsBesideGarbage(bytes)) { // floating garbage takes a second cycle
         HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
       }
-      HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes) || isMostlyAccountedFor());
+      HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes));
       return fitsBesideGarbage(bytes);
     }
     return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());
@@ -142,7 +150,9 @@ public final class Heap {
 
   /** Returns a zeroed array, or null when there is no room. */
   public static byte @Nullable [] tryBytes(int length) {
-    return length < SMALL ? new byte[length] : tryBytes(length, false);
+    return length < SMALL
+        ? new byte[length]
+        : admit(length, credit(length), () -> new byte[length]);
   }
 
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
@@ -158,7 +168,11 @@ public final class Heap {
    */
   public static <T> @Nullable T tryAllocate(
       long length, boolean usesReserve, Supplier<T> allocation) {
-    long needed = length - (usesReserve ? reserve() : 0);
+    return admit(length, usesReserve ? reserve() : 0, allocation);
+  }
+
+  private static <T> @Nullable T admit(long length, long marginBytes, Supplier<T> allocation) {
+    long needed = length - marginBytes;
     if (!fits(needed)) { // this may wait for a cycle, which should not hold up others
       return null;
     }

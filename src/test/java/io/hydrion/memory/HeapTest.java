@@ -1,0 +1,61 @@
+package io.hydrion.memory;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What still works when the slabs have taken all of the heap that they may. */
+class HeapTest {
+  @Test
+  void ordinaryCommands_workInAFullHeap() throws Exception {
+    Process process =
+        new ProcessBuilder(
+                ProcessHandle.current().info().command().orElse("java"),
+                "-Xmx256m",
+                "-XX:+UseG1GC",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty("java.class.path"),
+                HeapTest.class.getName())
+            .redirectErrorStream(true)
+            .start();
+    String output = Bytes.string(process.getInputStream().readAllBytes());
+    assertThat(process.waitFor()).as(output).isZero();
+  }
+
+  public static void main(String[] args) throws Exception {
+    try (Hydrion server = Hydrion.start()) {
+      HydrionClient client = server.client();
+      for (int i = 0; i < 400; i++) {
+        client.call("SADD", "set", i + "x".repeat(1000));
+        client.call("SET", i + "x".repeat(1000), "v");
+      }
+      // Their first calls load classes, which take some of the heap too.
+      runCommands(client, "before");
+      List<byte[]> ballast = new ArrayList<>();
+      for (System.gc(); Heap.usedBytes() < Heap.capacity(); System.gc()) {
+        long left = Heap.capacity() - Heap.usedBytes();
+        for (long i = 0; i <= left >> 20; i++) {
+          ballast.add(new byte[(1 << 20) - Heap.ARRAY_HEADER]);
+        }
+      }
+      long uncounted = Heap.capacity() - Heap.heldBytes() + BufferPool.idleBytes();
+      Heap.addHolder(() -> ballast.isEmpty() ? 0 : uncounted);
+      assertThat(Heap.hasRoomFor(4 << 20)).isFalse();
+      runCommands(client, "after");
+    }
+  }
+
+  private static void runCommands(HydrionClient client, String name) {
+    assertThat((List<?>) client.call("KEYS", "*")).hasSize(401);
+    assertThat((List<?>) client.call("SSCAN", "set", "0", "COUNT", "1000")).hasSize(2);
+    assertThat((List<?>) client.call("ZUNION", "1", "set")).hasSize(400);
+    assertThat(client.call("EVAL", "return 1 --" + name.repeat(1000), "0")).isEqualTo(1L);
+    assertThat(client.call("ACL", "SETUSER", "user", "off")).isEqualTo("OK");
+  }
+}
