@@ -8,6 +8,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.arena.StoreFullException;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
@@ -80,6 +81,15 @@ public final class MemoryCheck {
         && budget.read(Part.WAITING) > budget.spare() / 2) {
       throw new CommandError("OOM too many large commands are waiting; try again");
     }
+  }
+
+  /** Refuses a value of this many bytes if its store would evict all keys for it, and then it. */
+  public static void forStore(Request request, long bytes) {
+          NamedStore store = request.keyspace().stores().of(request.db().index());
+          if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
+            store.count(NamedStore.Count.REJECTED_WRITES);
+            throw new CommandError(store.tooLarge());
+          }
   }
 
   /** The most that one value may take. A larger one would evict all keys, and then itself. */

@@ -7,8 +7,11 @@ import java.nio.ByteBuffer;
  * string and number. A long one is a {@link Rope} of such text (decision 180).
  */
 public sealed interface Json permits FlatJson, LongJson {
-  /** How many arrays and objects may be nested. */
-  int DEPTH_MAX = 128;
+  /** How many arrays and objects may be nested in an argument. */
+  int ARGUMENT_DEPTH_MAX = 128;
+
+  /** The same for a document, which grows by arguments. A stack of 256 KB is enough for it. */
+  int DEPTH_MAX = 3 * ARGUMENT_DEPTH_MAX;
 
   /** The maximum length of a value's text, in bytes. */
   int LENGTH_MAX = 512 << 20;
@@ -65,8 +68,13 @@ public sealed interface Json permits FlatJson, LongJson {
    * @throws JsonException when it exceeds {@link #DEPTH_MAX}
    */
   static void checkDepth(int depth) {
-    if (depth > DEPTH_MAX) {
-      throw new JsonException("recursion limit exceeded: more than " + DEPTH_MAX + " levels");
+    checkDepth(depth, DEPTH_MAX);
+  }
+
+  /** As above, with another limit. */
+  static void checkDepth(int depth, int max) {
+    if (depth > max) {
+      throw new JsonException("recursion limit exceeded: more than " + max + " levels");
     }
   }
 

@@ -31,15 +31,17 @@ public final class JsonTextReader {
   private final JsonBudget budget;
   private final JsonStrings.Encoder strings;
   private final StringCutter text;
+  private final int depthMax;
 
-  private JsonTextReader(InputStream in, JsonBudget budget) {
+  private JsonTextReader(InputStream in, int depthMax, JsonBudget budget) {
+    this.depthMax = depthMax;
     text = new StringCutter(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
     this.budget = budget;
     strings = new JsonStrings.Encoder(budget);
   }
 
   /**
-   * Reads one value.
+   * Reads the value of an argument.
    *
    * @throws JsonException when the text is anything else, or exceeds a limit
    */
@@ -48,15 +50,19 @@ public final class JsonTextReader {
       return new FlatJson(Bytes.copy(a, off, len));
     }
     try {
-      return read(new ByteArrayInputStream(a, off, len), budget);
+      return read(new ByteArrayInputStream(a, off, len), Json.ARGUMENT_DEPTH_MAX, budget);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  /** As above, from the whole of a stream. */
+  /** As above, for a saved document. */
   public static Json read(InputStream in, JsonBudget budget) throws IOException {
-    JsonTextReader reader = new JsonTextReader(in, budget);
+    return read(in, Json.DEPTH_MAX, budget);
+  }
+
+  private static Json read(InputStream in, int depthMax, JsonBudget budget) throws IOException {
+    JsonTextReader reader = new JsonTextReader(in, depthMax, budget);
     try (JsonParser parser = FACTORY.createParser(reader.text)) {
       parser.nextToken();
       Json value = reader.value(parser, 0);
@@ -65,7 +71,7 @@ public final class JsonTextReader {
       }
       return value;
     } catch (CharacterCodingException e) {
-      throw new JsonException("invalid JSON: the text is not UTF-8");
+      throw new JsonException("Couldn't parse as UTF-8 string");
     } catch (JsonProcessingException e) {
       // The rest of Jackson's message is advice on its own settings.
       throw invalid(e.getOriginalMessage().split(": | \\(", 2)[0], e.getLocation());
@@ -94,7 +100,7 @@ public final class JsonTextReader {
   }
 
   private Json object(JsonParser parser, int depth) throws IOException {
-    Json.checkDepth(depth);
+    Json.checkDepth(depth, depthMax);
     JsonBuilder object = new JsonBuilder(JsonKind.OBJECT, budget);
     int size = 0;
     for (; parser.nextToken() != JsonToken.END_OBJECT; size++) {
@@ -106,7 +112,7 @@ public final class JsonTextReader {
   }
 
   private Json array(JsonParser parser, int depth) throws IOException {
-    Json.checkDepth(depth);
+    Json.checkDepth(depth, depthMax);
     JsonBuilder array = new JsonBuilder(JsonKind.ARRAY, budget);
     while (parser.nextToken() != JsonToken.END_ARRAY) {
       array.add(value(parser, depth));

@@ -63,6 +63,14 @@ public final class Allowance {
     charge(steps);
   }
 
+  /** Throws unless a value that takes some bytes may take more. */
+  void requireRoom(long bytes, long more) {
+    room.require(bytes, more);
+    if (Heap.isExhausted()) { // by many small values
+      throw StoreFullException.beforeChanges(more);
+    }
+  }
+
   /**
    * Allocates more bytes for a value that takes some already.
    *
@@ -72,10 +80,7 @@ public final class Allowance {
     if (more > Heap.capacity()) {
       throw new StoreFullException("the value would not fit into the heap");
     }
-    room.require(bytes, more);
-    if (Heap.isExhausted()) { // by many small values
-      throw StoreFullException.beforeChanges(more);
-    }
+    requireRoom(bytes, more);
     return Copies.make(more, allocation);
   }
 }

@@ -10,7 +10,6 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.sketch.Allowance;
 import io.hydrion.sketch.Sketch;
 import io.hydrion.store.Entry;
-import io.hydrion.store.NamedStore;
 import io.hydrion.store.arena.Copies;
 import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
@@ -57,11 +56,7 @@ final class SketchAccess {
         STEPS_FREE + STEPS_PER_BYTE * request.byteCount(),
         (bytes, more) -> {
           require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
-          NamedStore store = request.keyspace().stores().of(request.db().index());
-          if (store != null && !store.canHold(bytes + more)) {
-            store.count(NamedStore.Count.REJECTED_WRITES);
-            throw new CommandError(store.tooLarge());
-          }
+          MemoryCheck.forStore(request, bytes + more);
           MemoryCheck.forValue(request, more);
         });
   }

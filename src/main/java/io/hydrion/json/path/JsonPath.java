@@ -99,17 +99,14 @@ public final class JsonPath {
    * @throws JsonException unless the path has only names and indexes, and ends with a name
    */
   public @Nullable Json create(Json document, Json value, JsonBudget budget) {
-    if (!steps.stream()
-        .allMatch(
-            step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index)) {
+    if (!isStatic()) {
       throw new JsonException("wrong static path");
     }
     if (!(steps.getLast() instanceof PathSelector.Name(FlatJson name))) {
       throw new JsonException("array index out of range");
     }
-    List<PathMatch> parents =
-        new JsonPath(text, steps.subList(0, steps.size() - 1)).find(document, budget);
-    if (parents.isEmpty() || parents.getFirst().value().kind() != JsonKind.OBJECT) {
+    List<PathMatch> parents = parentObjects(document, budget);
+    if (parents.isEmpty()) {
       return null;
     }
     Json.checkDepth(steps.size() + value.depth());
@@ -118,6 +115,22 @@ public final class JsonPath {
         parents,
         budget,
         (i, object) -> JsonOperations.withMember(object, name, value, budget));
+  }
+
+  /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
+  public boolean hasPlaceIn(Json document, JsonBudget budget) {
+    return !find(document, budget).isEmpty()
+        || (isStatic() && steps.getLast() instanceof PathSelector.Name && !parentObjects(document, budget).isEmpty());
+  }
+
+  private boolean isStatic() {
+    return steps.stream().allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
+  }
+
+  private List<PathMatch> parentObjects(Json document, JsonBudget budget) {
+    List<PathMatch> parents = new JsonPath(text, steps.subList(0, steps.size() - 1)).find(document, budget);
+    parents.removeIf(parent -> parent.value().kind() != JsonKind.OBJECT);
+    return parents;
   }
 
   @Override

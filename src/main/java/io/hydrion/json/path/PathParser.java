@@ -50,7 +50,7 @@ final class PathParser {
 
   private void steps(List<PathSelector> to) {
     while (isAt(".[")) {
-      if (++openSteps > Json.DEPTH_MAX) {
+      if (++openSteps > Json.ARGUMENT_DEPTH_MAX) {
         throw new JsonException("the path has too many steps");
       } else if (take("..")) {
         to.add(new PathSelector.Descendants(afterDot()));

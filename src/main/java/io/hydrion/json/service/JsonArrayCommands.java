@@ -17,6 +17,7 @@ import io.hydrion.json.JsonOperations;
 import io.hydrion.json.path.JsonPath;
 import io.hydrion.json.service.JsonCall.Updated;
 import io.hydrion.json.service.JsonCall.Wanted;
+import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -91,12 +92,26 @@ public final class JsonArrayCommands {
   }
 
   private static void pop(JsonCall call) {
-    call.requireAtMost(4);
-    JsonPath path = call.path(2);
-    long index = call.request.argc() > 3 ? call.request.integer(3) : -1;
+    Request request = call.request;
+    boolean hasFormat = ReplyFormat.isAt(request, 2);
+    ReplyFormat format = hasFormat ? ReplyFormat.parse(request, 3, ReplyFormat.STRINGS) : ReplyFormat.STRINGS;
+    int at = hasFormat ? 4 : 2;
+    JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
+    if (hasFormat && !request.isReplaying()) { // a log does not tell the client's protocol
+      ReplyFormat.requireResp3(call.out);
+      if (path.isLegacy() && format != ReplyFormat.STRINGS) {
+        throw new JsonException("legacy paths are not supported with FORMAT");
+      }
+    }
+    long index = indexOrLast(request, at + 1);
     List<@Nullable Json> elements =
         call.update(path, Wanted.ARRAY, null, array -> pop(array, index, call.budget));
-    call.replyEach(path, elements, JsonReplies::text);
+    call.replyEach(path, elements, format::write);
+  }
+
+  /** As in Redis, anything but an integer means the last element. */
+  private static long indexOrLast(Request request, int i) {
+    return i < request.argc() && Bytes.isLong(request.bytes(), request.offset(i), request.length(i)) ? request.integer(i) : -1;
   }
 
   private static Updated pop(Json array, long index, JsonBudget budget) {
@@ -120,7 +135,10 @@ public final class JsonArrayCommands {
     Json value = call.value(3);
     long start = request.argc() > 4 ? request.integer(4) : 0;
     long stop = request.argc() > 5 ? request.integer(5) : 0;
-    Json document = call.existingDocument(request.readKey(1));
+    Json document = call.document(request.readKey(1));
+    if (document == null) {
+      throw JsonCall.noMatch(path);
+    }
     call.reply(
         call.query(
             document,

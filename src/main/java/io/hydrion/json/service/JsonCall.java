@@ -40,6 +40,8 @@ final class JsonCall {
   private static final String NO_KEY =
       "ERR could not perform this operation on a key that doesn't exist";
 
+  private static final String WRONG_TYPE = "Existing key has wrong Redis type";
+
   /** For the budget, an argument is this many bytes longer: it may have a few leaves copied. */
   private static final int ARGUMENT_BYTES = 64;
 
@@ -53,6 +55,10 @@ final class JsonCall {
     static final Wanted STRING = new Wanted("a string", JsonKind.STRING::equals);
     static final Wanted BOOLEAN = new Wanted("a bool", JsonKind.BOOLEAN::equals);
     static final Wanted NUMBER = new Wanted("a number", JsonKind::isNumeric);
+
+    String noun() {
+      return name.substring(name.indexOf(' ') + 1);
+    }
 
     boolean accepts(Json value) {
       return kinds.test(value.kind());
@@ -106,8 +112,9 @@ final class JsonCall {
     return new CommandError("ERR Path '" + shown(path.toString()) + "' does not exist");
   }
 
-  private static CommandError noMatch(JsonPath path, Wanted wanted) {
-    return new CommandError(noMatch(path).getMessage() + " or not " + wanted.name());
+  static CommandError noMatch(JsonPath path, Wanted wanted) {
+    String or = wanted.equals(Wanted.NUMBER) ? " or does not contains " : " or not "; // sic
+    return new CommandError(noMatch(path).getMessage() + or + wanted.name());
   }
 
   private void checkMemory(long heldBytes) {
@@ -142,12 +149,6 @@ final class JsonCall {
     throw new JsonException("invalid path: it is not UTF-8");
   }
 
-  /** As {@link #path}, for the last argument that the command may have. */
-  JsonPath lastPath(int i) {
-    requireAtMost(i + 1);
-    return path(i);
-  }
-
   Json value(int i) {
     MemoryCheck.forValue(request, request.length(i));
     return JsonTextReader.read(request.bytes(), request.offset(i), request.length(i), budget);
@@ -165,9 +166,11 @@ final class JsonCall {
 
   /** The document at a key that has just been looked up; null when there is none. */
   @Nullable Json document(Entry entry) {
-    JsonValue value = request.db().object(entry, JsonValue.class);
-    if (value == null) {
+    if (!entry.exists()) {
       return null;
+    }
+    if (!(entry.isObject() && request.db().partition(entry).object(entry) instanceof JsonValue value)) {
+      throw new CommandError(WRONG_TYPE);
     }
     budget.allowFor(value.document().length());
     return value.document();
@@ -191,6 +194,7 @@ final class JsonCall {
       if (request.db().wouldEmptyTheCache(successor.bytes())) {
         throw new CommandError(Errors.OUT_OF_MEMORY);
       }
+      MemoryCheck.forStore(request, successor.bytes());
       MemoryCheck.forValue(request, growth);
     }
     return growth;
@@ -249,9 +253,16 @@ final class JsonCall {
     } else if (!wanted.accepts(value)) {
       throw new CommandError(
           "WRONGTYPE wrong type of path value - expected %s but found %s"
-              .formatted(wanted.name(), value.kind().label()));
+              .formatted(wanted.noun(), value.kind().label()));
     }
     return function.apply(value);
+  }
+
+  /** For the commands that have one error for a legacy path without a match and with a wrong one. */
+  void requireMatch(Json document, JsonPath path, Wanted wanted) {
+    if (path.isLegacy() && !(first(document, path) instanceof Json value && wanted.accepts(value))) {
+      throw noMatch(path, wanted);
+    }
   }
 
   /** Refuses to put a value at matches if that exceeds a limit, before keys are evicted for it. */
@@ -337,12 +348,16 @@ final class JsonCall {
 
   /** JSON.STRLEN and JSON.ARRLEN. */
   void replySizes(Wanted wanted) {
-    JsonPath path = lastPath(2);
+    JsonPath path = path(2);
     Entry entry = request.readKey(1);
     if (path.isLegacy() && !entry.exists()) {
       out.nil();
-    } else {
-      reply(query(existingDocument(entry), path, wanted, this::sizeOf));
+      return;
     }
+    Json document = existingDocument(entry);
+    if (wanted.equals(Wanted.ARRAY)) {
+      requireMatch(document, path, wanted);
+    }
+    reply(query(document, path, wanted, this::sizeOf));
   }
 }

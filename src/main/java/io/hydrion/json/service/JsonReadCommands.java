@@ -29,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.UnaryOperator;
 
 /** The JSON.* commands that read values of any type, and objects. */
 public final class JsonReadCommands {
@@ -55,10 +54,10 @@ public final class JsonReadCommands {
               .run(handler(JsonReadCommands::type)),
           row("JSON.OBJKEYS", -2, "1.0.0", READONLY, "key [path]")
               .summary("Returns the names of the members of JSON objects.")
-              .run(handler(call -> describeObjects(call, object -> names(object, call.budget)))),
+              .run(handler(JsonReadCommands::objectKeys)),
           row("JSON.OBJLEN", -2, "1.0.0", READONLY, "key [path]")
               .summary("Counts the members of JSON objects.")
-              .run(handler(call -> describeObjects(call, call::sizeOf))),
+              .run(handler(JsonReadCommands::objectLength)),
           debug());
 
   /** The heap for a value in a list or map, in bytes. */
@@ -91,6 +90,7 @@ public final class JsonReadCommands {
     byte[] indent = Bytes.EMPTY;
     byte[] newline = Bytes.EMPTY;
     byte[] space = Bytes.EMPTY;
+    ReplyFormat replyFormat = ReplyFormat.STRING;
     IntArrayList paths = new IntArrayList();
     for (int i = 2; i < request.argc(); i++) {
       if (request.is(i, "indent")) {
@@ -99,6 +99,11 @@ public final class JsonReadCommands {
         newline = operand(call, ++i);
       } else if (request.is(i, "space")) {
         space = operand(call, ++i);
+      } else if (ReplyFormat.isAt(request, i)) {
+        replyFormat = ReplyFormat.parse(request, ++i, ReplyFormat.STRING);
+        if (paths.isEmpty()) { // after a path, Redis ignores it in RESP2
+          ReplyFormat.requireResp3(call.out);
+        }
       } else if (!request.is(i, "noescape")) { // which old clients send; nothing is escaped in vain
         call.budget.hold(ENTRY_BYTES + (long) request.length(i));
         paths.add(i);
@@ -107,6 +112,9 @@ public final class JsonReadCommands {
     Json document = call.document(request.readKey(1));
     if (document == null) {
       call.out.nil();
+      return;
+    } else if (replyFormat != ReplyFormat.STRING && call.out.isResp3()) {
+      replyExpanded(call, document, paths, replyFormat);
       return;
     }
     Json result =
@@ -117,6 +125,18 @@ public final class JsonReadCommands {
         };
     JsonFormat format = new JsonFormat(indent, newline, space);
     JsonReplies.text(call.out, result, format, format.measure(result, call.budget));
+  }
+
+  /** Replies an array of matches for each path. */
+  private static void replyExpanded(JsonCall call, Json document, IntArrayList paths, ReplyFormat format) {
+    JsonBuilder all = new JsonBuilder(JsonKind.ARRAY, call.budget);
+    if (paths.isEmpty()) {
+      all.add(call.map(document, JsonPath.LEGACY_ROOT, value -> value));
+    }
+    paths.intStream().forEach(i -> all.add(call.map(document, call.path(i), value -> value)));
+    Json result = all.build();
+    call.budget.spend((long) JsonBudget.VISIT * result.length());
+    JsonReplies.members(call.out, result, (out, matches) -> JsonReplies.members(out, matches, format::write));
   }
 
   private static byte[] operand(JsonCall call, int i) {
@@ -183,7 +203,7 @@ public final class JsonReadCommands {
   }
 
   private static void resp(JsonCall call) {
-    JsonPath path = call.lastPath(2);
+    JsonPath path = call.path(2);
     Json document = call.document(call.request.readKey(1));
     if (document == null) {
       call.out.nil();
@@ -193,19 +213,16 @@ public final class JsonReadCommands {
     call.budget.spend((long) JsonBudget.VISIT * result.length());
     if (path.isLegacy()) {
       JsonReplies.marked(call.out, result);
-      return;
-    }
-    call.out.array(result.size(call.budget));
-    for (JsonCursor match = new JsonCursor(result, JsonBudget.unlimited()); match.next(); ) {
-      JsonReplies.marked(call.out, match.value());
+    } else {
+      JsonReplies.members(call.out, result, JsonReplies::marked);
     }
   }
 
   private static void type(JsonCall call) {
-    JsonPath path = call.lastPath(2);
+    JsonPath path = call.path(2);
     Json document = call.document(call.request.readKey(1));
     Json types =
-        document == null || (path.isLegacy() && call.first(document, path) == null)
+        document == null || isMissing(call, document, path)
             ? Json.ofNull()
             : call.query(
                 document, path, Wanted.ANY, value -> JsonStrings.name(value.kind().label()));
@@ -215,15 +232,32 @@ public final class JsonReadCommands {
     JsonReplies.plain(call.out, types);
   }
 
-  private static void describeObjects(JsonCall call, UnaryOperator<Json> description) {
-    JsonPath path = call.lastPath(2);
+  private static void objectKeys(JsonCall call) {
+    JsonPath path = call.path(2);
     Entry entry = call.request.readKey(1);
     Json document = path.isLegacy() ? call.document(entry) : call.existingDocument(entry);
-    if (document == null || (path.isLegacy() && call.first(document, path) == null)) {
+    if (document == null || isMissing(call, document, path)) {
       call.out.nil();
     } else {
-      call.reply(call.query(document, path, Wanted.OBJECT, description));
+      call.requireMatch(document, path, Wanted.OBJECT);
+      call.reply(call.query(document, path, Wanted.OBJECT, object -> names(object, call.budget)));
     }
+  }
+
+  private static void objectLength(JsonCall call) {
+    JsonPath path = call.path(2);
+    Json document = call.document(call.request.readKey(1));
+    if (document == null && !path.isLegacy()) {
+      throw JsonCall.noMatch(path, Wanted.OBJECT);
+    } else if (document == null || isMissing(call, document, path)) {
+      call.out.nil();
+    } else {
+      call.reply(call.query(document, path, Wanted.OBJECT, call::sizeOf));
+    }
+  }
+
+  private static boolean isMissing(JsonCall call, Json document, JsonPath path) {
+    return path.isLegacy() && call.first(document, path) == null;
   }
 
   private static Json names(Json object, JsonBudget budget) {
@@ -235,7 +269,7 @@ public final class JsonReadCommands {
   }
 
   private static void memory(JsonCall call) {
-    JsonPath path = call.lastPath(3);
+    JsonPath path = call.path(3);
     if (call.document(call.request.readKey(2)) instanceof Json document) {
       call.reply(call.query(document, path, Wanted.ANY, value -> Json.of(value.bytes())));
     } else {

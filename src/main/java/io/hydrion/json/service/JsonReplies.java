@@ -11,6 +11,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Writes values as replies, piece by piece. Their cost has been charged before. */
@@ -56,6 +57,23 @@ final class JsonReplies {
   /** As {@link #plain}, but each array and object begins with its bracket, as in JSON.RESP. */
   static void marked(RespWriter out, Json value) {
     write(out, value, true, JsonBudget.unlimited());
+  }
+
+  /** An array as an array, or an object as a map. */
+  static void members(RespWriter out, Json container, BiConsumer<RespWriter, Json> writer) {
+    JsonBudget budget = JsonBudget.unlimited();
+    boolean hasNames = container.kind() == JsonKind.OBJECT;
+    if (hasNames) {
+      out.map(container.size(budget));
+    } else {
+      out.array(container.size(budget));
+    }
+    for (JsonCursor member = new JsonCursor(container, budget); member.next(); ) {
+      if (hasNames) {
+        plain(out, member.name());
+      }
+      writer.accept(out, member.value());
+    }
   }
 
   private static void write(RespWriter out, Json value, boolean marks, JsonBudget budget) {

@@ -67,6 +67,12 @@ public final class JsonValue implements ObjectValue {
     return new JsonValue(document);
   }
 
+  /** A copy is free at first, but keeps the whole document once its key is replaced or evicted. */
+  @Override
+  public long captureBytes() {
+    return bytes();
+  }
+
   @Override
   public void save(ModuleOutput out) throws IOException {
     out.string(

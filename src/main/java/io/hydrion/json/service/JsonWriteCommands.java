@@ -71,10 +71,14 @@ public final class JsonWriteCommands {
   private static void set(JsonCall call) {
     Request request = call.request;
     Condition condition = Condition.ALWAYS;
-    if (request.argc() == 5 && (request.is(4, "nx") || request.is(4, "xx"))) {
-      condition = request.is(4, "nx") ? Condition.IF_ABSENT : Condition.IF_PRESENT;
-    } else if (request.argc() > 4) {
-      throw new CommandError(Errors.SYNTAX);
+    for (int i = 4; i < request.argc(); i++) {
+      if (condition == Condition.ALWAYS && (request.is(i, "nx") || request.is(i, "xx"))) {
+        condition = request.is(i, "nx") ? Condition.IF_ABSENT : Condition.IF_PRESENT;
+      } else if (ReplyFormat.isAt(request, i) && (request.is(i + 1, "json") || request.is(i + 1, "string"))) {
+        i++;
+      } else {
+        throw new CommandError(Errors.SYNTAX);
+      }
     }
     put(call, condition, (old, value) -> value);
   }
@@ -122,7 +126,7 @@ public final class JsonWriteCommands {
       return path.create(document, value, call.budget);
     }
     call.checkInsertion(matches, Wanted.ANY, value);
-    return PathEdit.outermost(
+    return PathEdit.all(
         document, matches, call.budget, (i, old) -> combine.apply(old, value));
   }
 
@@ -136,10 +140,8 @@ public final class JsonWriteCommands {
       ByteKey name = new ByteKey(request.copy(i));
       Staged earlier = staged.get(name);
       Json current = earlier == null ? call.document(request.writeKey(i)) : earlier.successor();
-      Json successor = with(call, current, i + 1, Condition.ALWAYS, (old, value) -> value);
-      if (successor == null) {
-        throw JsonCall.noMatch(call.path(i + 1));
-      } else if (earlier == null) {
+      Json successor = withTriple(call, earlier == null ? null : earlier.old(), current, i + 1);
+      if (earlier == null) {
         call.budget.hold(STAGED_BYTES + 2L * request.length(i));
       }
       call.budget.hold(successor instanceof FlatJson ? successor.length() : 0);
@@ -154,8 +156,27 @@ public final class JsonWriteCommands {
     call.out.ok();
   }
 
+  /**
+   * A document after one path and value of JSON.MSET. A place that earlier ones have removed is
+   * skipped, and so is one without a parent in a command that another server has accepted.
+   *
+   * @param original the document before those earlier ones, if there are any
+   */
+  private static Json withTriple(JsonCall call, @Nullable Json original, @Nullable Json current, int argument) {
+    JsonPath path = call.path(argument);
+    if (original != null && current != null && !path.hasPlaceIn(current, call.budget) && path.hasPlaceIn(original, call.budget)) {
+      Json unused = call.value(argument + 1); // it must be valid all the same
+      return current;
+    } else if (with(call, current, argument, Condition.ALWAYS, (old, value) -> value) instanceof Json successor) {
+      return successor;
+    } else if (current != null && call.request.isReplaying()) {
+      return current;
+    }
+    throw JsonCall.noMatch(path);
+  }
+
   private static void delete(JsonCall call) {
-    JsonPath path = call.lastPath(2);
+    JsonPath path = call.path(2);
     Entry entry = call.request.writeKey(1);
     Json document = call.document(entry);
     if (document == null) {
@@ -165,12 +186,15 @@ public final class JsonWriteCommands {
       call.request.db().delete(entry, "del");
       call.out.integer(1);
     } else {
-      changeAndCount(call, entry, document, path, (i, value) -> null);
+      Json rest = changeAndCount(call, entry, document, path, (i, value) -> null);
+      if (rest.length() < document.length() && rest.equals(cleared(rest))) {
+        call.request.db().delete(entry, "del");
+      }
     }
   }
 
   private static void clear(JsonCall call) {
-    JsonPath path = call.lastPath(2);
+    JsonPath path = call.path(2);
     Entry entry = call.request.writeKey(1);
     changeAndCount(call, entry, call.existingDocument(entry), path, (i, value) -> cleared(value));
   }
@@ -180,7 +204,8 @@ public final class JsonWriteCommands {
     return kind.isContainer() ? JsonOperations.empty(kind) : kind.isNumeric() ? Json.of(0) : value;
   }
 
-  private static void changeAndCount(
+  /** Replies how many matches have changed, and returns the new document. */
+  private static Json changeAndCount(
       JsonCall call, Entry entry, Json document, JsonPath path, PathEdit.Change change) {
     int[] count = {0};
     Json successor =
@@ -198,5 +223,6 @@ public final class JsonWriteCommands {
             });
     call.replace(entry, document, successor);
     call.out.integer(count[0]);
+    return successor;
   }
 }

@@ -34,7 +34,7 @@ public interface ObjectValue extends Value {
     return copy();
   }
 
-  /** The heap that {@link #capture} allocates, in bytes. Snapshots limit the sum of these. */
+  /** The heap that {@link #capture} allocates or may keep alive, in bytes. Snapshots limit the sum. */
   default long captureBytes() {
     return 0;
   }

@@ -46,6 +46,17 @@ class SketchLimitsTest extends StoreServers {
   }
 
   @Test
+  void shortItemsOfATopK_countTowardsItsStore() {
+    Hydrion server = start("a");
+    run(server.client(), "STORE.CREATE s MAXMEMORY 1mb POLICY noeviction");
+    HydrionClient client = in(server, "s");
+    check(client, "TOPK.RESERVE k 2000 5000 2 0.9", "OK");
+    StringBuilder add = new StringBuilder("TOPK.ADD k");
+    IntStream.range(0, 950).forEach(i -> add.append(" %01000d".formatted(i)));
+    assertThat(((List<?>) run(client, add.toString())).getLast()).asString().contains("larger than the MAXMEMORY");
+  }
+
+  @Test
   void growth_counts_andLeadsToEviction() {
     HydrionClient client = start("a", "maxmemory 12mb", "maxmemory-policy allkeys-lru").client();
     for (int i = 0; i < 30; i++) {

@@ -110,6 +110,15 @@ class JsonValueTest extends StoreServers {
     }
   }
 
+  @Test
+  void popWithAFormatOfResp3_isReplayed() {
+    HydrionClient client = start("a", "appendonly yes").client();
+    succeed(client, "JSON.SET d $ [1,2]");
+    CommandTest.run(client, "EVAL", "redis.setresp(3) redis.call('JSON.ARRPOP', 'd', 'FORMAT', 'EXPAND')", "1", "d");
+    succeed(client, "DEBUG LOADAOF");
+    check(client, "JSON.GET d", "[1]");
+  }
+
   private static String payload(int version, String content) {
     RdbOutput payload = new RdbOutput(false);
     payload.u8(7);
@@ -145,19 +154,26 @@ class JsonValueTest extends StoreServers {
   @Test
   void depth_isBounded_howeverADocumentGrows() {
     HydrionClient client = start("a").client();
-    String inner = "$" + "[0]".repeat(126);
-    succeed(client, "JSON.SET d $ " + "[".repeat(127) + "{},[]" + "]".repeat(127));
+    String inner = "$..c";
+    fail(client, "JSON.SET d $ " + nested(129, ""), "recursion limit");
+    succeed(client, "JSON.SET d $ " + nested(127, "{\"a\":0}"));
+    succeed(client, "JSON.SET d $..a " + nested(127, "{\"b\":0}"));
+    succeed(client, "JSON.SET d $..b " + nested(125, "{\"c\":[{},[]]}"));
     for (String command :
         List.of(
             "SET d @[0] [[]]",
-            "SET d @[0].a []",
             "MERGE d @[0] {\"a\":{}}",
             "ARRAPPEND d @[1] []",
             "ARRINSERT d @[1] 0 {}")) {
       fail(client, "JSON." + command.replace("@", inner), "recursion limit");
     }
     succeed(
-        client, "JSON.SET d @[0].a 1; JSON.ARRAPPEND d @[1] 1; DEBUG RELOAD".replace("@", inner));
+        client, "JSON.ARRAPPEND d $..c[1] 1; DEBUG RELOAD");
+    check(client, "JSON.GET d $..c", "[[{},[1]]]");
+  }
+
+  private static String nested(int depth, String content) {
+    return "[".repeat(depth) + content + "]".repeat(depth);
   }
 
   @Test
@@ -196,6 +212,15 @@ class JsonValueTest extends StoreServers {
     fail(client, "JSON.ARRAPPEND d a 1", OOM);
     succeed(client, "JSON.ARRTRIM d a 0 0");
     assertThat((Long) run(client, "MEMORY USAGE d")).isLessThan(600);
+  }
+
+  @Test
+  void documentThatOutgrowsItsStore_isRefused_andEvictsNothing() {
+    HydrionClient client = start("a").newClient();
+    String append = "JSON.ARRAPPEND d $ \"" + "x".repeat(1_200_000) + '"';
+    succeed(client, "STORE.CREATE s MAXMEMORY 2mb; SELECT s; SET other x; JSON.SET d $ []; " + append);
+    fail(client, append, "larger than the MAXMEMORY");
+    check(client, "DBSIZE", 2L);
   }
 
   @Test

@@ -16,6 +16,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Snapshots that are made at the same time: each has the keys of its own moment. */
 class SeveralSnapshotsTest {
@@ -63,20 +65,26 @@ class SeveralSnapshotsTest {
     }
   }
 
-  @Test
-  void veryLargeStringsThatAreAllDeleted_areNotAllCopied() {
+  @ParameterizedTest
+  @CsvSource({"SETRANGE, 0", "JSON.SET, $"})
+  void veryLargeValuesThatAreAllDeleted_areNotAllKept(String command, String place) {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     TestClient client = new TestClient(engine);
-    for (int i = 0; i < 6; i++) {
-      client.call("SETRANGE", "k" + i, "9000000", "x");
+    client.call(command, "k0", place, '"' + "x".repeat(9_000_000) + '"');
+    for (int i = 1; i < 6; i++) {
+      client.call("COPY", "k0", "k" + i);
     }
     Path before = files.write(files.begin(), "before");
     Snapshot snapshot = files.begin();
+    CompletableFuture<Long> deleted = new CompletableFuture<>();
+    snapshot.delayKeys(deleted::join); // the walk waits, but the file takes what is encoded
+    CompletableFuture<Path> after = CompletableFuture.supplyAsync(() -> files.write(snapshot, "after"));
 
     client.call("DEL", "k0", "k1", "k2", "k3", "k4", "k5");
+    deleted.complete(0L);
 
     assertThat(snapshot.bytesBeforeChanges()).isBetween(9_000_000L, 20_000_000L);
-    assertThat(files.digest(files.write(snapshot, "after"))).isEqualTo(files.digest(before));
+    assertThat(files.digest(after.join())).isEqualTo(files.digest(before));
     engine.close();
   }
 
