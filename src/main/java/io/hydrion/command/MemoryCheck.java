@@ -85,11 +85,11 @@ public final class MemoryCheck {
 
   /** Refuses a value of this many bytes if its store would evict all keys for it, and then it. */
   public static void forStore(Request request, long bytes) {
-          NamedStore store = request.keyspace().stores().of(request.db().index());
-          if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
-            store.count(NamedStore.Count.REJECTED_WRITES);
-            throw new CommandError(store.tooLarge());
-          }
+    NamedStore store = request.keyspace().stores().of(request.db().index());
+    if (store != null && !store.canHold(bytes) && !request.isReplaying()) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      throw new CommandError(store.tooLarge());
+    }
   }
 
   /** The most that one value may take. A larger one would evict all keys, and then itself. */

@@ -90,7 +90,8 @@ class JsonReadersTest {
       byte[] longer = Bytes.of(longest.replace("[]", "[[]]").replace("\":", "x\":"));
       assertThatThrownBy(() -> text(longer)).isInstanceOf(JsonException.class);
     }
-    assertThatThrownBy(() -> cbor("81".repeat(Json.DEPTH_MAX) + "80")).isInstanceOf(JsonException.class);
+    assertThatThrownBy(() -> cbor("81".repeat(Json.DEPTH_MAX) + "80"))
+        .isInstanceOf(JsonException.class);
   }
 
   @ParameterizedTest

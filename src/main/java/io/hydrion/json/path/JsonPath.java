@@ -120,15 +120,19 @@ public final class JsonPath {
   /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
   public boolean hasPlaceIn(Json document, JsonBudget budget) {
     return !find(document, budget).isEmpty()
-        || (isStatic() && steps.getLast() instanceof PathSelector.Name && !parentObjects(document, budget).isEmpty());
+        || (isStatic()
+            && steps.getLast() instanceof PathSelector.Name
+            && !parentObjects(document, budget).isEmpty());
   }
 
   private boolean isStatic() {
-    return steps.stream().allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
+    return steps.stream()
+        .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
   }
 
   private List<PathMatch> parentObjects(Json document, JsonBudget budget) {
-    List<PathMatch> parents = new JsonPath(text, steps.subList(0, steps.size() - 1)).find(document, budget);
+    List<PathMatch> parents =
+        new JsonPath(text, steps.subList(0, steps.size() - 1)).find(document, budget);
     parents.removeIf(parent -> parent.value().kind() != JsonKind.OBJECT);
     return parents;
   }

@@ -94,7 +94,8 @@ public final class JsonArrayCommands {
   private static void pop(JsonCall call) {
     Request request = call.request;
     boolean hasFormat = ReplyFormat.isAt(request, 2);
-    ReplyFormat format = hasFormat ? ReplyFormat.parse(request, 3, ReplyFormat.STRINGS) : ReplyFormat.STRINGS;
+    ReplyFormat format =
+        hasFormat ? ReplyFormat.parse(request, 3, ReplyFormat.STRINGS) : ReplyFormat.STRINGS;
     int at = hasFormat ? 4 : 2;
     JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
     if (hasFormat && !request.isReplaying()) { // a log does not tell the client's protocol
@@ -111,7 +112,9 @@ public final class JsonArrayCommands {
 
   /** As in Redis, anything but an integer means the last element. */
   private static long indexOrLast(Request request, int i) {
-    return i < request.argc() && Bytes.isLong(request.bytes(), request.offset(i), request.length(i)) ? request.integer(i) : -1;
+    return i < request.argc() && Bytes.isLong(request.bytes(), request.offset(i), request.length(i))
+        ? request.integer(i)
+        : -1;
   }
 
   private static Updated pop(Json array, long index, JsonBudget budget) {

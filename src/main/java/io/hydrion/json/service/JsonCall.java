@@ -169,7 +169,8 @@ final class JsonCall {
     if (!entry.exists()) {
       return null;
     }
-    if (!(entry.isObject() && request.db().partition(entry).object(entry) instanceof JsonValue value)) {
+    if (!(entry.isObject()
+        && request.db().partition(entry).object(entry) instanceof JsonValue value)) {
       throw new CommandError(WRONG_TYPE);
     }
     budget.allowFor(value.document().length());
@@ -258,9 +259,12 @@ final class JsonCall {
     return function.apply(value);
   }
 
-  /** For the commands that have one error for a legacy path without a match and with a wrong one. */
+  /**
+   * For the commands that have one error for a legacy path without a match and with a wrong one.
+   */
   void requireMatch(Json document, JsonPath path, Wanted wanted) {
-    if (path.isLegacy() && !(first(document, path) instanceof Json value && wanted.accepts(value))) {
+    if (path.isLegacy()
+        && !(first(document, path) instanceof Json value && wanted.accepts(value))) {
       throw noMatch(path, wanted);
     }
   }

@@ -128,7 +128,8 @@ public final class JsonReadCommands {
   }
 
   /** Replies an array of matches for each path. */
-  private static void replyExpanded(JsonCall call, Json document, IntArrayList paths, ReplyFormat format) {
+  private static void replyExpanded(
+      JsonCall call, Json document, IntArrayList paths, ReplyFormat format) {
     JsonBuilder all = new JsonBuilder(JsonKind.ARRAY, call.budget);
     if (paths.isEmpty()) {
       all.add(call.map(document, JsonPath.LEGACY_ROOT, value -> value));
@@ -136,7 +137,8 @@ public final class JsonReadCommands {
     paths.intStream().forEach(i -> all.add(call.map(document, call.path(i), value -> value)));
     Json result = all.build();
     call.budget.spend((long) JsonBudget.VISIT * result.length());
-    JsonReplies.members(call.out, result, (out, matches) -> JsonReplies.members(out, matches, format::write));
+    JsonReplies.members(
+        call.out, result, (out, matches) -> JsonReplies.members(out, matches, format::write));
   }
 
   private static byte[] operand(JsonCall call, int i) {

@@ -74,7 +74,8 @@ public final class JsonWriteCommands {
     for (int i = 4; i < request.argc(); i++) {
       if (condition == Condition.ALWAYS && (request.is(i, "nx") || request.is(i, "xx"))) {
         condition = request.is(i, "nx") ? Condition.IF_ABSENT : Condition.IF_PRESENT;
-      } else if (ReplyFormat.isAt(request, i) && (request.is(i + 1, "json") || request.is(i + 1, "string"))) {
+      } else if (ReplyFormat.isAt(request, i)
+          && (request.is(i + 1, "json") || request.is(i + 1, "string"))) {
         i++;
       } else {
         throw new CommandError(Errors.SYNTAX);
@@ -126,8 +127,7 @@ public final class JsonWriteCommands {
       return path.create(document, value, call.budget);
     }
     call.checkInsertion(matches, Wanted.ANY, value);
-    return PathEdit.all(
-        document, matches, call.budget, (i, old) -> combine.apply(old, value));
+    return PathEdit.all(document, matches, call.budget, (i, old) -> combine.apply(old, value));
   }
 
   private static void setMany(JsonCall call) {
@@ -162,12 +162,17 @@ public final class JsonWriteCommands {
    *
    * @param original the document before those earlier ones, if there are any
    */
-  private static Json withTriple(JsonCall call, @Nullable Json original, @Nullable Json current, int argument) {
+  private static Json withTriple(
+      JsonCall call, @Nullable Json original, @Nullable Json current, int argument) {
     JsonPath path = call.path(argument);
-    if (original != null && current != null && !path.hasPlaceIn(current, call.budget) && path.hasPlaceIn(original, call.budget)) {
+    if (original != null
+        && current != null
+        && !path.hasPlaceIn(current, call.budget)
+        && path.hasPlaceIn(original, call.budget)) {
       Json unused = call.value(argument + 1); // it must be valid all the same
       return current;
-    } else if (with(call, current, argument, Condition.ALWAYS, (old, value) -> value) instanceof Json successor) {
+    } else if (with(call, current, argument, Condition.ALWAYS, (old, value) -> value)
+        instanceof Json successor) {
       return successor;
     } else if (current != null && call.request.isReplaying()) {
       return current;

@@ -34,7 +34,9 @@ public interface ObjectValue extends Value {
     return copy();
   }
 
-  /** The heap that {@link #capture} allocates or may keep alive, in bytes. Snapshots limit the sum. */
+  /**
+   * The heap that {@link #capture} allocates or may keep alive, in bytes. Snapshots limit the sum.
+   */
   default long captureBytes() {
     return 0;
   }

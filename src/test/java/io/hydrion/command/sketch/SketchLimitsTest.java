@@ -53,7 +53,9 @@ class SketchLimitsTest extends StoreServers {
     check(client, "TOPK.RESERVE k 2000 5000 2 0.9", "OK");
     StringBuilder add = new StringBuilder("TOPK.ADD k");
     IntStream.range(0, 950).forEach(i -> add.append(" %01000d".formatted(i)));
-    assertThat(((List<?>) run(client, add.toString())).getLast()).asString().contains("larger than the MAXMEMORY");
+    assertThat(((List<?>) run(client, add.toString())).getLast())
+        .asString()
+        .contains("larger than the MAXMEMORY");
   }
 
   @Test

@@ -114,7 +114,12 @@ class JsonValueTest extends StoreServers {
   void popWithAFormatOfResp3_isReplayed() {
     HydrionClient client = start("a", "appendonly yes").client();
     succeed(client, "JSON.SET d $ [1,2]");
-    CommandTest.run(client, "EVAL", "redis.setresp(3) redis.call('JSON.ARRPOP', 'd', 'FORMAT', 'EXPAND')", "1", "d");
+    CommandTest.run(
+        client,
+        "EVAL",
+        "redis.setresp(3) redis.call('JSON.ARRPOP', 'd', 'FORMAT', 'EXPAND')",
+        "1",
+        "d");
     succeed(client, "DEBUG LOADAOF");
     check(client, "JSON.GET d", "[1]");
   }
@@ -167,8 +172,7 @@ class JsonValueTest extends StoreServers {
             "ARRINSERT d @[1] 0 {}")) {
       fail(client, "JSON." + command.replace("@", inner), "recursion limit");
     }
-    succeed(
-        client, "JSON.ARRAPPEND d $..c[1] 1; DEBUG RELOAD");
+    succeed(client, "JSON.ARRAPPEND d $..c[1] 1; DEBUG RELOAD");
     check(client, "JSON.GET d $..c", "[[{},[1]]]");
   }
 
@@ -218,7 +222,8 @@ class JsonValueTest extends StoreServers {
   void documentThatOutgrowsItsStore_isRefused_andEvictsNothing() {
     HydrionClient client = start("a").newClient();
     String append = "JSON.ARRAPPEND d $ \"" + "x".repeat(1_200_000) + '"';
-    succeed(client, "STORE.CREATE s MAXMEMORY 2mb; SELECT s; SET other x; JSON.SET d $ []; " + append);
+    succeed(
+        client, "STORE.CREATE s MAXMEMORY 2mb; SELECT s; SET other x; JSON.SET d $ []; " + append);
     fail(client, append, "larger than the MAXMEMORY");
     check(client, "DBSIZE", 2L);
   }

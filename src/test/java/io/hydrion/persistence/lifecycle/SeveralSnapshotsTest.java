@@ -78,7 +78,8 @@ class SeveralSnapshotsTest {
     Snapshot snapshot = files.begin();
     CompletableFuture<Long> deleted = new CompletableFuture<>();
     snapshot.delayKeys(deleted::join); // the walk waits, but the file takes what is encoded
-    CompletableFuture<Path> after = CompletableFuture.supplyAsync(() -> files.write(snapshot, "after"));
+    CompletableFuture<Path> after =
+        CompletableFuture.supplyAsync(() -> files.write(snapshot, "after"));
 
     client.call("DEL", "k0", "k1", "k2", "k3", "k4", "k5");
     deleted.complete(0L);
