@@ -10,7 +10,7 @@ public sealed interface Json permits FlatJson, LongJson {
   /** How many arrays and objects may be nested in an argument. */
   int ARGUMENT_DEPTH_MAX = 128;
 
-  /** The same for a document, which grows by arguments. A stack of 256 KB is enough for it. */
+  /** The same for a document, which grows by arguments. A stack of 512 KB is enough for it. */
   int DEPTH_MAX = 3 * ARGUMENT_DEPTH_MAX;
 
   /** The maximum length of a value's text, in bytes. */
