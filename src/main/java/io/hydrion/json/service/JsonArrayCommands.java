@@ -93,14 +93,16 @@ public final class JsonArrayCommands {
 
   private static void pop(JsonCall call) {
     Request request = call.request;
-    boolean hasFormat = ReplyFormat.isAt(request, 2);
-    ReplyFormat format =
-        hasFormat ? ReplyFormat.parse(request, 3, ReplyFormat.STRINGS) : ReplyFormat.STRINGS;
+    boolean hasFormat = JsonReplyFormat.isAt(request, 2);
+    JsonReplyFormat format =
+        hasFormat
+            ? JsonReplyFormat.parse(request, 3, JsonReplyFormat.STRINGS)
+            : JsonReplyFormat.STRINGS;
     int at = hasFormat ? 4 : 2;
     JsonPath path = hasFormat && request.argc() == at ? JsonPath.parse("$") : call.path(at);
     if (hasFormat && !request.isReplaying()) { // a log does not tell the client's protocol
-      ReplyFormat.requireResp3(call.out);
-      if (path.isLegacy() && format != ReplyFormat.STRINGS) {
+      JsonReplyFormat.requireResp3(call.out);
+      if (path.isLegacy() && format != JsonReplyFormat.STRINGS) {
         throw new JsonException("legacy paths are not supported with FORMAT");
       }
     }

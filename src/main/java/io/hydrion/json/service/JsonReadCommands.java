@@ -90,7 +90,7 @@ public final class JsonReadCommands {
     byte[] indent = Bytes.EMPTY;
     byte[] newline = Bytes.EMPTY;
     byte[] space = Bytes.EMPTY;
-    ReplyFormat replyFormat = ReplyFormat.STRING;
+    JsonReplyFormat replyFormat = JsonReplyFormat.STRING;
     IntArrayList paths = new IntArrayList();
     for (int i = 2; i < request.argc(); i++) {
       if (request.is(i, "indent")) {
@@ -99,10 +99,10 @@ public final class JsonReadCommands {
         newline = operand(call, ++i);
       } else if (request.is(i, "space")) {
         space = operand(call, ++i);
-      } else if (ReplyFormat.isAt(request, i)) {
-        replyFormat = ReplyFormat.parse(request, ++i, ReplyFormat.STRING);
+      } else if (JsonReplyFormat.isAt(request, i)) {
+        replyFormat = JsonReplyFormat.parse(request, ++i, JsonReplyFormat.STRING);
         if (paths.isEmpty()) { // after a path, Redis ignores it in RESP2
-          ReplyFormat.requireResp3(call.out);
+          JsonReplyFormat.requireResp3(call.out);
         }
       } else if (!request.is(i, "noescape")) { // which old clients send; nothing is escaped in vain
         call.budget.hold(ENTRY_BYTES + (long) request.length(i));
@@ -113,7 +113,7 @@ public final class JsonReadCommands {
     if (document == null) {
       call.out.nil();
       return;
-    } else if (replyFormat != ReplyFormat.STRING && call.out.isResp3()) {
+    } else if (replyFormat != JsonReplyFormat.STRING && call.out.isResp3()) {
       replyExpanded(call, document, paths, replyFormat);
       return;
     }
@@ -129,7 +129,7 @@ public final class JsonReadCommands {
 
   /** Replies an array of matches for each path. */
   private static void replyExpanded(
-      JsonCall call, Json document, IntArrayList paths, ReplyFormat format) {
+      JsonCall call, Json document, IntArrayList paths, JsonReplyFormat format) {
     JsonBuilder all = new JsonBuilder(JsonKind.ARRAY, call.budget);
     if (paths.isEmpty()) {
       all.add(call.map(document, JsonPath.LEGACY_ROOT, value -> value));

@@ -74,7 +74,7 @@ public final class JsonWriteCommands {
     for (int i = 4; i < request.argc(); i++) {
       if (condition == Condition.ALWAYS && (request.is(i, "nx") || request.is(i, "xx"))) {
         condition = request.is(i, "nx") ? Condition.IF_ABSENT : Condition.IF_PRESENT;
-      } else if (ReplyFormat.isAt(request, i)
+      } else if (JsonReplyFormat.isAt(request, i)
           && (request.is(i + 1, "json") || request.is(i + 1, "string"))) {
         i++;
       } else {

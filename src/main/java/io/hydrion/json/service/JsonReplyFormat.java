@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 
 /** The option FORMAT of JSON.GET and JSON.ARRPOP. */
-enum ReplyFormat {
+enum JsonReplyFormat {
   /** One text for all values. */
   STRING,
   /** A text for each value. */
@@ -25,8 +25,8 @@ enum ReplyFormat {
   }
 
   /** The format that an argument names; of those with only text, a command has just its default. */
-  static ReplyFormat parse(Request request, int i, ReplyFormat usual) {
-    for (ReplyFormat format : List.of(usual, EXPAND1, EXPAND)) {
+  static JsonReplyFormat parse(Request request, int i, JsonReplyFormat usual) {
+    for (JsonReplyFormat format : List.of(usual, EXPAND1, EXPAND)) {
       if (request.is(i, format.name().toLowerCase(Locale.ROOT))) {
         return format;
       }
