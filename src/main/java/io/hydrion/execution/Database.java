@@ -893,6 +893,11 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
+  /** Reports a change only to caching clients: as in Redis, WATCH and subscribers miss it. */
+  public void invalidate(Entry entry) {
+    invalidate(entry, Change.WRITE);
+  }
+
   /** Tells the clients that may have cached a key. */
   private void invalidate(Entry entry, Change change) {
     if (tracking.isActive()) {

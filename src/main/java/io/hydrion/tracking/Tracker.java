@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -70,8 +71,8 @@ public final class Tracker implements TrackingState {
   private volatile boolean isRedirectBroken;
   private volatile boolean hasUsedReplica;
 
-  /** The ACL rules that have kept a change from the client; null: none has been. */
-  private volatile @Nullable AclRules hiddenBy;
+  /** The ACL rules under which the client has filled its cache. */
+  private volatile @Nullable AclRules cachedUnder;
 
   /** Whether CLIENT CACHING is in force, and whether its command has run. */
   private volatile boolean hasCaching;
@@ -114,11 +115,13 @@ public final class Tracker implements TrackingState {
   }
 
   void setOptions(Options value) {
+    if (options.mode == Mode.OFF) {
+      cachedUnder = rules();
+    }
     options = value;
     isRedirectBroken = false;
     if (value.mode == Mode.OFF) {
       hasCaching = false;
-      hiddenBy = null;
       prefixes.clear();
       prefixBytes = 0;
     }
@@ -167,13 +170,14 @@ public final class Tracker implements TrackingState {
 
   /** Precedes each command, whose reply thus follows the invalidations of all earlier changes. */
   public void beginCommand(MessageSender sender) {
-    if (isCachingUsed) { // not earlier: the last command may have run on another thread
-      isCachingUsed = false;
+    // Not earlier: the last command may have run, and ended its transaction, on another thread.
+    if (hasCaching && isCachingUsed && !session.isInTransaction()) {
       hasCaching = false;
     }
     if (session.cluster().readsFromReplicas()) {
       hasUsedReplica = true;
     }
+    invalidateIfRulesChanged();
     drainTo(sender);
   }
 
@@ -184,9 +188,7 @@ public final class Tracker implements TrackingState {
    */
   public void endCommand(MessageSender sender, @Nullable CommandSpec command) {
     isCachingUsed =
-        hasCaching
-            && session.halt() != Session.Halt.POSTPONED
-            && !session.isInTransaction()
+        session.halt() != Session.Halt.POSTPONED
             && (command == null || !command.name().equals("client"));
     if (session.halt() != Session.Halt.BLOCKED) {
       release();
@@ -244,29 +246,39 @@ public final class Tracker implements TrackingState {
       AclRules rules = user.rules();
       // The rules can't be applied to a name that has been cut, and it is not going to be sent.
       if (key.length <= Tracking.NAME_MAX && !rules.allowKey(database, key)) {
-        if (hiddenBy == null) {
-          hiddenBy = rules;
-        }
+        invalidateIfRulesChanged();
         return false;
       }
     }
     return true;
   }
 
-  /**
-   * Sends what a command has left behind that is slow or has failed, and invalidates all if the
-   * client may now see changes that it has not been told of.
-   */
+  private @Nullable AclRules rules() {
+    return session.account() instanceof User user ? user.rules() : null;
+  }
+
+  /** The old rules may have hidden changes, and the new ones may hide those of cached keys. */
+  private void invalidateIfRulesChanged() {
+    if (options.mode != Mode.OFF
+        && options.scope != Scope.RELAY
+        && !Objects.equals(rules(), cachedUnder)) {
+      synchronized (this) {
+        AclRules current = rules();
+        if (!Objects.equals(current, cachedUnder)) {
+          invalidateAll(Origin.NOW);
+          cachedUnder = current; // last, or the client's next reply could overtake the message
+        }
+      }
+    }
+  }
+
+  /** Sends what a slow or failed command has left behind, and notices new ACL rules. */
   void tick(long tick) {
     Tracker receiver = options.redirect instanceof Session target ? of(target) : this;
     if (receiver != null) {
       receiver.queue.wakeIfOverdue(tick);
     }
-    AclRules old = hiddenBy;
-    if (old != null && session.account() instanceof User user && !user.rules().equals(old)) {
-      hiddenBy = null;
-      invalidateAll(Origin.NOW);
-    }
+    invalidateIfRulesChanged();
   }
 
   void invalidate(byte[] key, Origin.AfterCommand afterCommand) {

@@ -172,14 +172,28 @@ public final class Tracking {
       tracker.queue.setHeld(true);
       if (!reads || !tracker.cachesReads()) {
         return;
-      } else if (command
-          .group()
-          .equals("event")) { // its streams are no keys, and report no changes
+      } else if (readsMoreThanItsKeys(command, arguments)) {
         forEachKey(command, arguments, key -> tracker.invalidate(key, Origin.NOW));
       } else if (tracker.options().mode() != Mode.BCAST) {
         forEachKey(command, arguments, key -> remember(tracker, key));
       }
     }
+  }
+
+  /**
+   * Event streams are no keys, and clients can't tell which keys a pattern of SORT_RO stands for.
+   */
+  private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
+    if (command.name().equals("sort_ro")) {
+      for (int i = 2; i < arguments.argc(); i++) {
+        for (int at = 0; at < arguments.length(i); at++) {
+          if (arguments.bytes()[arguments.offset(i) + at] == '*') {
+            return true;
+          }
+        }
+      }
+    }
+    return command.group().equals("event");
   }
 
   private static void forEachKey(CommandSpec command, Arguments arguments, Consumer<byte[]> to) {

@@ -86,6 +86,7 @@ class ClusterTrackingTest extends TwoNodes {
     call(first, "ACL SETUSER u on nopass +@all ~{a}*");
     try (CachingClient client = new CachingClient(proxyPort(first), mode)) {
       client.call("AUTH u x");
+      client.awaitInvalidation(ALL);
       client.call("MGET {a}own {a}other");
       assertThat(client.call("SET {a}own 1")).isEqualTo("OK");
       call(second, "SET secret{a} 1");

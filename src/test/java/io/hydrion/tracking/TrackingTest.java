@@ -163,6 +163,48 @@ class TrackingTest {
     assertThat(client.takeInvalidated()).containsExactly("b", "c", "d", "e");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "PING, GET k, BITFIELD k OVERFLOW FAIL SET u1 0 2",
+    "PFADD k a, GET k, PFDEBUG TODENSE k",
+    "XADD k 1 f v; XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >, XPENDING k g - + 1,"
+        + " XREADGROUP GROUP g c STREAMS k 0",
+    "RPUSH k 1, SORT_RO k GET w*, SET w1 1",
+    "RPUSH k 1 2, SORT_RO k BY w*, SET w1 1"
+  })
+  void changeThatWatchMisses_isReported(String before, String read, String change)
+      throws IOException {
+    run(before);
+    CachingClient client = client("");
+    client.call(read);
+    run(change);
+    assertThat(client.takeInvalidated()).containsExactly("k");
+  }
+
+  @Test
+  void caching_endsWithATransactionOnAnotherThread() throws IOException {
+    CachingClient client = client("OPTOUT");
+    String script = "EVAL while(true)do\treturn(redis.call('get','x'))end 0";
+    for (int i = 0; i < 20; i++) {
+      for (String command : List.of("CLIENT CACHING NO", "MULTI", script, "EXEC", "GET k")) {
+        client.call(command);
+      }
+      run("MSET k 1 x 1");
+      assertThat(client.takeInvalidated()).containsExactly("k");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', AUTH u x", "BCAST, AUTH u x", "'', ACL SETUSER default resetkeys"})
+  void clientThatLosesAKey_doesNotKeepItsValue(String mode, String loss) throws IOException {
+    run("ACL SETUSER u on nopass +@all; ACL SETUSER writer on nopass +@all ~*");
+    CachingClient client = client(mode);
+    client.call("GET k");
+    client.call(loss);
+    run("AUTH writer x; SET k 1");
+    assertThat(client.takeInvalidated()).containsExactly(ALL);
+  }
+
   @Test
   void blockedClient_getsInvalidations_andItsOwnAfterTheReply() throws IOException {
     CachingClient client = client("");
@@ -253,6 +295,7 @@ class TrackingTest {
     run("ACL SETUSER u on nopass +@all ~a* db=0");
     CachingClient client = client(mode);
     client.call("AUTH u x");
+    client.awaitInvalidation(ALL);
     client.call("GET a");
     run("SET secret 1; SELECT 1; SET a 1");
     assertThat(client.takeInvalidated()).isEmpty();

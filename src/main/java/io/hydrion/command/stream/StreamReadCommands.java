@@ -297,6 +297,9 @@ public final class StreamReadCommands {
         int consumer = consumer(i, entry, from, isGiven);
         if (isHistory) {
           n = limits == null ? most : fitting(stream, from, consumer, most);
+          if (from.firstPendingOf(consumer, id.ms, id.seq)) {
+            request.db().invalidate(entry); // the reply counts as another delivery
+          }
         } else if (isGiven) {
           n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
           hasNew &= n > 0 && (claims == null || hasEntries(stream));

@@ -338,6 +338,7 @@ public final class BitmapCommands {
       request.db().changedValue(entry, changes);
     } else if (grown) {
       request.logAsSent(); // failed operations may have extended the string, as in Redis
+      request.db().invalidate(entry);
     }
   }
 

@@ -266,6 +266,7 @@ public final class HyperLogLogCommands {
       throw new CommandError(CORRUPTED);
     }
     request.countChanges(1);
+    request.db().invalidate(entry);
   }
 
   private static void pfmerge(Request request, RespWriter out) {
