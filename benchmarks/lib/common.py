@@ -213,8 +213,10 @@ def read_reply(f):
         raise RuntimeError(rest.decode())
     if kind == b"$":
         return None if rest == b"-1" else f.read(int(rest) + 2)[:-2]
-    if kind == b"*":
-        return [read_reply(f) for _ in range(int(rest))]
+    if kind in (b"*", b">", b"%"):
+        return [read_reply(f) for _ in range(int(rest) * (2 if kind == b"%" else 1))]
+    if kind == b"_":
+        return None
     return int(rest) if kind == b":" else rest.decode()
 
 

@@ -1,9 +1,11 @@
 """benchmarks/soak: a full cache with an append log and a replica, under a load that keeps changing.
 
 Each phase has other value sizes, types, TTLs, hot slots and another database; collections grow and shrink; clients
-come and go. Every value that is read is verified. At the end the replica, and a restart from the log, must have the
+come and go. Every value that is read is verified, and a caching client of each server must keep no stale one.
+JSON documents and a Bloom filter change all the time. At the end the replica, and a restart from the log, must have the
 primary's data. Databases 2 and 3 are stores with the engines hybrid and disk. It fails for a refused write, a wrong value, or memory, threads or descriptors that leak."""
 import argparse
+import json
 import os
 import pathlib
 import random
@@ -85,11 +87,87 @@ class Phase:
         return add(key, n, value(f"{key}/{n}", size)) if progress < 0.8 else remove(key, n), None, None
 
 
+class CachingClient:
+    """Keeps replies until their keys are invalidated, and asks again to see whether they still hold."""
+    KEYS_MAX = 200
+
+    def __init__(self, server):
+        self.name, self.cache, self.checked = server.name, {}, 0
+        self.socket = socket.create_connection(("127.0.0.1", server.port), 120)
+        self.replies = self.socket.makefile("rb")
+        self.call("HELLO", 3)
+        self.call("CLIENT", "TRACKING", "ON")
+
+    def call(self, *command):
+        self.socket.sendall(encode(*command))
+        while self.replies.peek(1).startswith(b">"):
+            for key in read_reply(self.replies)[1] or list(self.cache):
+                self.cache.pop(key, None)
+        return read_reply(self.replies)
+
+    def read(self, database, command):
+        key = command[1].encode()
+        database, command, old = self.cache.get(key, (database, command, None))
+        was_cached = key in self.cache
+        self.call("SELECT", database)
+        new = self.call(*command)
+        if not was_cached:
+            self.cache[key] = database, command, new
+        self.checked += was_cached
+        # A replica hides an expired key before its primary deletes it.
+        deadline = time.monotonic() + 30
+        while was_cached and new != old and key in self.cache:
+            if time.monotonic() > deadline:
+                fail(f"a client of the {self.name} keeps a stale reply to {command} in database {database}")
+            self.call("PING")
+
+    def run(self, database, reads, dice):
+        try:
+            for command in reads:
+                self.read(database, command)
+            for entry in dice.sample(list(self.cache.values()), min(3, len(self.cache))):
+                self.read(*entry[:2])
+            while len(self.cache) > self.KEYS_MAX:
+                del self.cache[next(iter(self.cache))]
+        except RuntimeError as error:
+            if not str(error).startswith("LOADING"):
+                raise
+
+
+class Objects:
+    """JSON documents and a Bloom filter in each database. Any of them may be evicted between two transactions."""
+
+    def __init__(self, server, dice):
+        self.server, self.dice, self.documents, self.items = server, dice, {}, {}
+
+    def change(self, database):
+        """Returns commands that read what has changed."""
+        key, field = f"json:{self.dice.randrange(20)}", f"f{self.dice.randrange(50)}"
+        item = self.dice.randrange(5000)
+        document, items = self.documents.setdefault((database, key), {}), self.items.setdefault(database, [])
+        content = [item, "x" * self.dice.randrange(500)]
+        for command in (["SELECT", database], ["MULTI"], ["JSON.SET", key, "$", "{}", "NX"],
+                        ["JSON.SET", key, f"$.{field}", json.dumps(content)], ["JSON.GET", key],
+                        ["EXISTS", "bloom"], ["BF.ADD", "bloom", item], ["BF.MEXISTS", "bloom", item, *items]):
+            self.server.call(*command)
+        is_new, _, text, had_filter, _, found = self.server.call("EXEC")
+        if is_new:
+            document.clear()
+        document[field] = content
+        if json.loads(text) != document:
+            fail(f"wrong document {key} in database {database}")
+        if had_filter and not all(found):
+            fail(f"the Bloom filter of database {database} has lost an item")
+        items[:] = [*items[:10], *items[-10:], item] if had_filter else [item]
+        return [["JSON.GET", key], ["BF.CARD", "bloom"]]
+
+
 class Clients:
     """Connections that come and go, some in the middle of a large command."""
 
-    def __init__(self, server, dice):
+    def __init__(self, server, replica, dice):
         self.server, self.dice, self.open = server, dice, []
+        self.objects, self.caching = Objects(server, dice), [CachingClient(server), CachingClient(replica)]
         self.reads = self.hits = self.commands = 0
 
     def run_batch(self, phase, progress):
@@ -110,6 +188,8 @@ class Clients:
                 self.reads += 1
                 self.hits += bool(found)
         self.commands += len(batch)
+        repeatable = [command for command, prefix, _ in batch if prefix and "RAND" not in command[0]]
+        self.dice.choice(self.caching).run(phase.database, repeatable[:3] + self.objects.change(phase.database), self.dice)
         if self.dice.random() < 0.1:
             connection.sendall(encode("SET", "unfinished", NOISE[:200_000])[:self.dice.choice([0, 100_000])])
             replies.close()
@@ -153,7 +233,7 @@ def plot(samples, seconds):
 
 def soak(primary, replica, a):
     dice, samples = random.Random(a.seed), []
-    clients, phase_s = Clients(primary, dice), min(30, a.seconds / 14)
+    clients, phase_s = Clients(primary, replica, dice), min(30, a.seconds / 14)
     with Probe(primary) as probe:
         for number in range(round(a.seconds / phase_s)):
             phase, began, sent = Phase(number, dice, a.maxmemory * MIB), time.monotonic(), 0
@@ -163,7 +243,7 @@ def soak(primary, replica, a):
                     time.sleep(max(0, began + sent / (a.rate * MIB) - time.monotonic()))
                 samples.append(sample(primary, replica, clients, probe))
             say(f"{phase}: " + ", ".join(f"{name} {figure:.0f}" for name, figure in samples[-1].items()))
-    return samples, clients.commands
+    return samples, clients
 
 
 def check_leaks(samples, maxmemory):
@@ -207,15 +287,16 @@ def main():
     with tempfile.TemporaryDirectory(prefix="bench-soak-") as directory:
         with Server("primary", command, args=debug + cache + log, directory=directory) as primary, \
                 Server("replica", command, args=[*debug, *cache, "--replicaof", "127.0.0.1", str(primary.port)]) as replica:
-            samples, count = soak(primary, replica, a)
+            samples, clients = soak(primary, replica, a)
             digest, info = settled_digest(primary, replica), primary.info("everything")
         with Server("restarted", command, args=debug + log, directory=directory) as restarted:
             if restarted.call("DEBUG", "DIGEST") != digest:
                 fail("the log has other data than the primary had")
     rows = [[name, *(f"{of([s[name] for s in samples]):.0f}" for of in (min, median, max))] for name in samples[0]]
-    body = (f"maxmemory {a.maxmemory} MiB, seed {a.seed}. {count:,} commands, {int(info['evicted_keys']):,} evictions,"
+    body = (f"maxmemory {a.maxmemory} MiB, seed {a.seed}. {clients.commands:,} commands, {int(info['evicted_keys']):,} evictions,"
             f" {int(info['active_defrag_hits']):,} blocks moved; log rewrites: {info['aof_rewrites']}; full syncs: {info['sync_full']}."
-            " No write was refused, no value was wrong, and replica and log had the primary's data.\n\n"
+            f" {sum(each.checked for each in clients.caching):,} cached replies were checked."
+            " No write was refused, no value was wrong or stale, and replica and log had the primary's data.\n\n"
             + table(["figure", "min", "median", "max"], rows))
     out = pathlib.Path(a.out) if a.out else RESULTS / "soak.md" if a.seconds >= 3600 else None
     if out:
