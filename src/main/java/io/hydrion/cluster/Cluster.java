@@ -38,7 +38,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
-import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Cause;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
@@ -629,7 +629,7 @@ public final class Cluster implements AutoCloseable {
       }
       if (!moved.isEmpty()) {
         awaitRunning();
-        context.tracking().invalidateSlots(moved, Origin.Kind.TOPOLOGY);
+        context.tracking().invalidateSlots(moved, Cause.Kind.TOPOLOGY);
       }
     }
   }
@@ -638,7 +638,7 @@ public final class Cluster implements AutoCloseable {
   private void invalidateIfCutOff() {
     boolean hasMajority = hasMajority();
     if (!hasMajority && (hadMajority || context.tracking().keys() > 0)) {
-      context.tracking().invalidateAll(Origin.of(Origin.Kind.TOPOLOGY));
+      context.tracking().invalidateAll(Cause.of(Cause.Kind.TOPOLOGY));
     }
     hadMajority = hasMajority;
   }

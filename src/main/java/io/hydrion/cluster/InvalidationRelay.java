@@ -5,7 +5,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
-import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Cause;
 import io.hydrion.tracking.Tracking;
 import java.util.BitSet;
 import java.util.function.Supplier;
@@ -45,7 +45,7 @@ record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) impleme
         topology.moves().keySet().stream()
             .filter(slot -> node.equals(topology.target(slot)))
             .forEach(slots::set);
-        tracking.invalidateSlots(slots, Origin.Kind.REMOTE);
+        tracking.invalidateSlots(slots, Cause.Kind.REMOTE);
       }
     }
   }

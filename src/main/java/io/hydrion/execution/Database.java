@@ -38,7 +38,7 @@ import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.SortedSetValue;
-import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Cause;
 import io.hydrion.tracking.Tracker;
 import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
@@ -70,7 +70,7 @@ public final class Database implements AggregateValue.Owner {
   private final Stores stores;
   private final KeyListeners listeners;
   private final Tracking tracking;
-  private final Origin.AfterCommand afterCommand;
+  private final Cause.AfterCommand afterCommand;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
   private final List<ValueDraft> drafts = new ArrayList<>();
@@ -902,23 +902,23 @@ public final class Database implements AggregateValue.Owner {
   private void invalidate(Entry entry, Change change) {
     if (tracking.isActive()) {
       boolean isAskedFor = change == Change.WRITE || change == Change.DELETE;
-      Origin origin =
-          origin(change == Change.SLOT_MOVE, isAskedFor ? Tracker.writerId(request.client()) : 0);
-      tracking.invalidate(index, entry.keyBytes(), entry.keyOffset(), entry.keyLength(), origin);
+      Cause cause =
+          cause(change == Change.SLOT_MOVE, isAskedFor ? Tracker.writerId(request.client()) : 0);
+      tracking.invalidate(index, entry.keyBytes(), entry.keyOffset(), entry.keyLength(), cause);
     }
   }
 
   /** Invalidations leave before the writer's reply: both clients may be in one application. */
-  private void send(Origin.Sending invalidations) {
+  private void send(Cause.Sending invalidations) {
     CompletionStage<?> sent = invalidations.start();
     if (worker.current() instanceof Session writer) {
       writer.output().flushAfter(sent);
     }
   }
 
-  private Origin origin(boolean isOnlyHere, long writer) {
+  private Cause cause(boolean isOnlyHere, long writer) {
     boolean isCopy = isOnlyHere || request.isReplaying();
-    return new Origin(isCopy ? Origin.Kind.COPY : Origin.Kind.LOCAL, writer, afterCommand);
+    return new Cause(isCopy ? Cause.Kind.COPY : Cause.Kind.LOCAL, writer, afterCommand);
   }
 
   /**
@@ -973,7 +973,7 @@ public final class Database implements AggregateValue.Owner {
     if (curve != null) {
       curve.flushed();
     }
-    tracking.invalidateAll(origin(false, 0));
+    tracking.invalidateAll(cause(false, 0));
     keyspace.markIncomplete();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(index);
@@ -1022,7 +1022,7 @@ public final class Database implements AggregateValue.Owner {
     keyspace.markIncomplete();
     boolean isFullSync = Math.max(one, other) >= stores.capacity();
     Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
-    tracking.invalidateAll(origin(isFullSync, 0));
+    tracking.invalidateAll(cause(isFullSync, 0));
     for (int i = 0; i < keyspace.shardCount() && one != other; i++) {
       Shard shard = keyspace.shard(i);
       Partition first = shard.partition(one);

@@ -59,7 +59,7 @@ final class InvalidationQueue {
   private boolean isClosed;
 
   /** Who has been asked to {@link #wake} the queue, and has not done so yet. */
-  private Origin.@Nullable AfterCommand waker;
+  private Cause.@Nullable AfterCommand waker;
 
   /** When to stop waiting for that; 0: not decided yet. */
   private long dueTick;
@@ -81,7 +81,7 @@ final class InvalidationQueue {
   }
 
   /** Queues a message whose keys take so many bytes. */
-  synchronized void add(Invalidation message, int keyBytes, Origin.AfterCommand afterCommand) {
+  synchronized void add(Invalidation message, int keyBytes, Cause.AfterCommand afterCommand) {
     boolean isRepeated =
         message instanceof Invalidation.All
             && !queued.isEmpty()
@@ -97,7 +97,7 @@ final class InvalidationQueue {
       Object topic,
       byte[] key,
       Function<Collection<byte[]>, Invalidation> newMessage,
-      Origin.AfterCommand afterCommand) {
+      Cause.AfterCommand afterCommand) {
     Collection<byte[]> keys = open.get(topic);
     if ((keys == null || !keys.contains(key)) && reserve(key.length)) {
       if (keys == null) {
@@ -137,7 +137,7 @@ final class InvalidationQueue {
     return account.bytes.addAndGet(delta);
   }
 
-  private void wakeBy(Origin.AfterCommand afterCommand) {
+  private void wakeBy(Cause.AfterCommand afterCommand) {
     if (!afterCommand.equals(waker)) {
       waker = afterCommand;
       afterCommand.execute(this::wake);
@@ -149,7 +149,7 @@ final class InvalidationQueue {
     openBytes = 0;
   }
 
-  /** Has the connection's thread send what is queued; see {@link Origin.Sending}. */
+  /** Has the connection's thread send what is queued; see {@link Cause.Sending}. */
   synchronized CompletionStage<?> wake() {
     waker = null;
     dueTick = 0;

@@ -218,26 +218,26 @@ public final class Tracker implements TrackingState {
   private void release() {
     queue.setHeld(false);
     if (untracked.size() > UNTRACKED_MAX) {
-      invalidateAll(Origin.NOW);
+      invalidateAll(Cause.NOW);
     } else if (!untracked.isEmpty()) {
-      untracked.forEach(key -> invalidate(key, Origin.NOW));
+      untracked.forEach(key -> invalidate(key, Cause.NOW));
     }
     untracked.clear();
   }
 
   // ---- changes
 
-  boolean hears(Origin.Kind kind) {
+  boolean hears(Cause.Kind kind) {
     return switch (options.scope) {
-      case SERVER -> kind != Origin.Kind.REMOTE;
-      case CLUSTER -> kind != Origin.Kind.COPY || hasUsedReplica;
-      case RELAY -> kind == Origin.Kind.LOCAL;
+      case SERVER -> kind != Cause.Kind.REMOTE;
+      case CLUSTER -> kind != Cause.Kind.COPY || hasUsedReplica;
+      case RELAY -> kind == Cause.Kind.LOCAL;
     };
   }
 
   /** Whether NOLOOP leaves a change out. */
-  boolean hasWritten(Origin origin) {
-    return origin.writer() == writerId;
+  boolean hasWritten(Cause cause) {
+    return cause.writer() == writerId;
   }
 
   /** Whether the client's user may know of a key. */
@@ -265,7 +265,7 @@ public final class Tracker implements TrackingState {
       synchronized (this) {
         AclRules current = rules();
         if (!Objects.equals(current, cachedUnder)) {
-          invalidateAll(Origin.NOW);
+          invalidateAll(Cause.NOW);
           cachedUnder = current; // last, or the client's next reply could overtake the message
         }
       }
@@ -281,34 +281,34 @@ public final class Tracker implements TrackingState {
     invalidateIfRulesChanged();
   }
 
-  void invalidate(byte[] key, Origin.AfterCommand afterCommand) {
+  void invalidate(byte[] key, Cause.AfterCommand afterCommand) {
     if (receiver(afterCommand) instanceof InvalidationQueue to) {
       to.add(new Invalidation.Keys(List.of(key)), key.length, afterCommand);
     }
   }
 
-  void invalidateAll(Origin.AfterCommand afterCommand) {
+  void invalidateAll(Cause.AfterCommand afterCommand) {
     if (receiver(afterCommand) instanceof InvalidationQueue to) {
       to.add(Invalidation.ALL, 0, afterCommand);
     }
   }
 
   /** Tells of a changed key that has one of the client's prefixes. */
-  void broadcast(byte[] prefix, int database, byte[] key, Origin origin) {
+  void broadcast(byte[] prefix, int database, byte[] key, Cause cause) {
     if (options.scope == Scope.RELAY) {
       queue.addToBatch(
-          new RelayTopic(database, origin.writer()),
+          new RelayTopic(database, cause.writer()),
           key,
-          keys -> new Invalidation.Relayed(keys, database, origin.writer()),
-          origin.afterCommand());
-    } else if (receiver(origin.afterCommand()) instanceof InvalidationQueue to) {
+          keys -> new Invalidation.Relayed(keys, database, cause.writer()),
+          cause.afterCommand());
+    } else if (receiver(cause.afterCommand()) instanceof InvalidationQueue to) {
       to.addToBatch(
-          new PrefixTopic(this, prefix), key, Invalidation.Keys::new, origin.afterCommand());
+          new PrefixTopic(this, prefix), key, Invalidation.Keys::new, cause.afterCommand());
     }
   }
 
   /** Where an invalidation goes; null: nowhere. The client learns of a broken redirection. */
-  private @Nullable InvalidationQueue receiver(Origin.AfterCommand afterCommand) {
+  private @Nullable InvalidationQueue receiver(Cause.AfterCommand afterCommand) {
     Session target = options.redirect;
     if (target == null) {
       return session.isResp3() ? queue : null;

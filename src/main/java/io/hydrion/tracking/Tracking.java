@@ -147,8 +147,8 @@ public final class Tracking {
     record(client, command, arguments, command.has(CommandFlags.READONLY) || command.runsScript());
     if (command.has(CommandFlags.WRITE)) {
       // The other node's report may come after its reply, and clients expect to read their writes.
-      Origin origin = new Origin(Origin.Kind.REMOTE, Tracker.writerId(client), Origin.NOW);
-      forEachKey(command, arguments, key -> tellReaders(client.database(), key, origin));
+      Cause cause = new Cause(Cause.Kind.REMOTE, Tracker.writerId(client), Cause.NOW);
+      forEachKey(command, arguments, key -> tellReaders(client.database(), key, cause));
     }
   }
 
@@ -173,7 +173,7 @@ public final class Tracking {
       if (!reads || !tracker.cachesReads()) {
         return;
       } else if (readsMoreThanItsKeys(command, arguments)) {
-        forEachKey(command, arguments, key -> tracker.invalidate(key, Origin.NOW));
+        forEachKey(command, arguments, key -> tracker.invalidate(key, Cause.NOW));
       } else if (tracker.options().mode() != Mode.BCAST) {
         forEachKey(command, arguments, key -> remember(tracker, key));
       }
@@ -211,7 +211,7 @@ public final class Tracking {
 
   private void remember(Tracker tracker, byte[] key) {
     if (key.length > NAME_MAX) {
-      tracker.invalidateAll(Origin.NOW);
+      tracker.invalidateAll(Cause.NOW);
     } else {
       table.add(key, tracker.session.id());
       evict(2 + key.length / 64); // enough to free more than it takes
@@ -221,59 +221,59 @@ public final class Tracking {
   // ---- changes
 
   /** Reports that the key with the name in a range of bytes has changed. */
-  public void invalidate(int database, byte[] a, int off, int len, Origin origin) {
+  public void invalidate(int database, byte[] a, int off, int len, Cause cause) {
     byte[] key = name(a, off, len);
-    tellReaders(database, key, origin);
+    tellReaders(database, key, cause);
     prefixes.forEachMatch(
         key,
         (prefix, tracker) -> {
-          if (tracker.hears(origin.kind())
-              && !tracker.hasWritten(origin)
+          if (tracker.hears(cause.kind())
+              && !tracker.hasWritten(cause)
               && tracker.maySee(database, key)) {
-            tracker.broadcast(prefix, database, key, origin);
+            tracker.broadcast(prefix, database, key, cause);
           }
         });
   }
 
-  private void tellReaders(int database, byte[] key, Origin origin) {
+  private void tellReaders(int database, byte[] key, Cause cause) {
     table.removeIf(
         key,
         id -> {
           Tracker tracker = trackers.get(id);
           if (tracker == null || tracker.options().mode() == Mode.BCAST) {
             return true;
-          } else if (!tracker.hears(origin.kind()) || !tracker.maySee(database, key)) {
+          } else if (!tracker.hears(cause.kind()) || !tracker.maySee(database, key)) {
             return false;
-          } else if (tracker.hasWritten(origin)) {
+          } else if (tracker.hasWritten(cause)) {
             // By the time another node reports the write, the client may have read the key again.
             return tracker.options().scope() != Scope.CLUSTER;
           }
-          tracker.invalidate(key, origin.afterCommand());
+          tracker.invalidate(key, cause.afterCommand());
           return true;
         });
   }
 
   /** Reports that any key may have changed. */
-  public void invalidateAll(Origin origin) {
+  public void invalidateAll(Cause cause) {
     // Otherwise some readers are not told, and have to stay in the table.
-    boolean isForAll = origin.kind() != Origin.Kind.REMOTE;
+    boolean isForAll = cause.kind() != Cause.Kind.REMOTE;
     if (isActive && isForAll) {
       table.clear();
     }
     for (Tracker tracker : trackers.values()) {
-      if (tracker.hears(origin.kind()) || (isForAll && tracker.options().scope() != Scope.RELAY)) {
-        tracker.invalidateAll(origin.afterCommand());
+      if (tracker.hears(cause.kind()) || (isForAll && tracker.options().scope() != Scope.RELAY)) {
+        tracker.invalidateAll(cause.afterCommand());
       }
     }
   }
 
   /** Reports that any key of some slots may have changed. */
-  public void invalidateSlots(BitSet slots, Origin.Kind kind) {
+  public void invalidateSlots(BitSet slots, Cause.Kind kind) {
     if (isActive && !slots.isEmpty()) {
       table.removeSlots(slots, this::untrack);
       for (Tracker tracker : trackers.values()) {
         if (tracker.options().mode() == Mode.BCAST && tracker.hears(kind)) {
-          tracker.invalidateAll(Origin.NOW);
+          tracker.invalidateAll(Cause.NOW);
         }
       }
     }
@@ -282,19 +282,19 @@ public final class Tracking {
   /** Applies a push message of a node for which this one is a {@linkplain #addRelay relay}. */
   public void receive(byte[] push) {
     if (Invalidation.Relayed.read(push) instanceof Invalidation.Relayed message) {
-      List<Origin.Sending> afterAll = new ArrayList<>();
-      Origin origin = new Origin(Origin.Kind.REMOTE, message.writer(), afterAll::add);
-      message.keys().forEach(key -> invalidate(message.database(), key, 0, key.length, origin));
-      afterAll.forEach(Origin.Sending::start);
+      List<Cause.Sending> afterAll = new ArrayList<>();
+      Cause cause = new Cause(Cause.Kind.REMOTE, message.writer(), afterAll::add);
+      message.keys().forEach(key -> invalidate(message.database(), key, 0, key.length, cause));
+      afterAll.forEach(Cause.Sending::start);
     } else {
-      invalidateAll(Origin.of(Origin.Kind.REMOTE));
+      invalidateAll(Cause.of(Cause.Kind.REMOTE));
     }
   }
 
   /** Tells a client of a key that is no longer in the table. */
   private void untrack(byte[] key, long id) {
     if (trackers.get(id) instanceof Tracker tracker && tracker.options().mode() != Mode.BCAST) {
-      tracker.invalidate(key, Origin.NOW);
+      tracker.invalidate(key, Cause.NOW);
     }
   }
 

@@ -23,7 +23,7 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
-import io.hydrion.tracking.Origin;
+import io.hydrion.tracking.Cause;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -229,7 +229,7 @@ public final class DatasetLoader {
   void clear() {
     forEachPartition((shard, database, partition) -> signal(shard, database, partition, null));
     context.keyspace().clear();
-    context.tracking().invalidateAll(Origin.of(Origin.Kind.LOCAL));
+    context.tracking().invalidateAll(Cause.of(Cause.Kind.LOCAL));
     functions.flush();
   }
 
@@ -243,7 +243,7 @@ public final class DatasetLoader {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
     forEachPartition((shard, database, partition) -> signal(shard, database, null, partition));
-    context.tracking().invalidateAll(Origin.of(Origin.Kind.LOCAL));
+    context.tracking().invalidateAll(Cause.of(Cause.Kind.LOCAL));
     replicationOffset = by.place();
     hasObjectFormat = by.hasObjectFormat();
   }

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletionStage;
  *
  * @param writer the {@link Tracker#writerId} of the client that has made it; 0: none
  */
-public record Origin(Kind kind, long writer, AfterCommand afterCommand) {
+public record Cause(Kind kind, long writer, AfterCommand afterCommand) {
   /** Sends at once, for changes without a command. */
   public static final AfterCommand NOW = Sending::start;
 
@@ -37,7 +37,7 @@ public record Origin(Kind kind, long writer, AfterCommand afterCommand) {
   }
 
   /** A change that no command on this server makes. */
-  public static Origin of(Kind kind) {
-    return new Origin(kind, 0, NOW);
+  public static Cause of(Kind kind) {
+    return new Cause(kind, 0, NOW);
   }
 }
