@@ -182,9 +182,12 @@ public final class Tracking {
 
   /**
    * Event streams are no keys, and clients can't tell which keys a pattern of SORT_RO stands for.
+   * Nor does this node learn what a forwarded script reads.
    */
   private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
-    if (command.name().equals("sort_ro")) {
+    if (command.runsScript()) {
+      return (command.flags(arguments) & CommandFlags.UNDECLARED_KEYS) != 0;
+    } else if (command.name().equals("sort_ro")) {
       for (int i = 2; i < arguments.argc(); i++) {
         for (int at = 0; at < arguments.length(i); at++) {
           if (arguments.bytes()[arguments.offset(i) + at] == '*') {

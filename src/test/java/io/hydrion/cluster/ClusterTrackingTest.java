@@ -98,6 +98,15 @@ class ClusterTrackingTest extends TwoNodes {
   }
 
   @Test
+  void forwardedScript_staysCached_onlyIfItDeclaresItsKeys() throws IOException {
+    try (CachingClient client = new CachingClient(proxyPort(first), "")) {
+      assertThat(client.call("EVAL_RO return(redis.call('get',KEYS[1])) 1 {a}1")).isNull();
+      assertThat(client.call("EVAL_RO return(redis.call('get',KEYS[1]..'x')) 1 {a}2")).isNull();
+      assertThat(client.takeInvalidated()).containsExactly("{a}2");
+    }
+  }
+
+  @Test
   void clientBlockedOnAnotherNode_getsInvalidations_andCachesNotItsReply() throws IOException {
     try (CachingClient client = new CachingClient(proxyPort(first), "")) {
       client.call("GET b");
