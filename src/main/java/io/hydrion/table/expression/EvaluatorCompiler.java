@@ -64,9 +64,20 @@ final class EvaluatorCompiler {
     return switch (call.function()) {
       case ADD, SUBTRACT, MULTIPLY, DIVIDE, QUOTIENT, MODULO ->
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
-      case NEGATE, ABS, FLOOR, CEIL, ROUND, SQRT, EXP, LN, LOG10, POWER ->
+      case NEGATE, ABS, SIGN, FLOOR, CEIL, ROUND, SQRT, EXP, LN, LOG10, POWER ->
           new MathCall(call.function(), call.type(), arguments);
-      case LOWER, UPPER, TRIM, SUBSTRING, LEFT, RIGHT, CONCAT, REPLACE, SPLIT_PART, LIKE_ESCAPE ->
+      case LOWER,
+          UPPER,
+          TRIM,
+          LTRIM,
+          RTRIM,
+          SUBSTRING,
+          LEFT,
+          RIGHT,
+          CONCAT,
+          REPLACE,
+          SPLIT_PART,
+          LIKE_ESCAPE ->
           new TextCall(call.function(), arguments);
       case LENGTH -> TextTest.length(arguments.getFirst());
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->

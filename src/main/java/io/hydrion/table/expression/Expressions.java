@@ -320,14 +320,19 @@ public final class Expressions {
         Type type = number(function, checked(function, a, 1).getFirst());
         yield call(function, widened(type), a);
       }
-      case FLOOR, CEIL -> {
+      case SIGN, FLOOR, CEIL -> {
         Type type = widened(number(function, checked(function, a, 1).getFirst()));
         yield call(function, type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, 0) : type, a);
       }
       case ROUND -> round(a.size() == 1 ? List.of(a.getFirst(), literal(0)) : a);
       case SQRT, EXP, LN, LOG10 ->
           call(function, Type.F64, casted(checked(function, a, 1), Type.F64));
-      case LOWER, UPPER, TRIM -> call(function, Type.TEXT, texts(function, a, 1));
+      case TRIM, LTRIM, RTRIM ->
+          call(
+              function,
+              Type.TEXT,
+              texts(function, a.size() == 1 ? List.of(a.getFirst(), literal(" ")) : a, 2));
+      case LOWER, UPPER -> call(function, Type.TEXT, texts(function, a, 1));
       case LENGTH ->
           checked(function, a, 1).getFirst().type().storage() == Type.Storage.BYTES
               ? call(function, Type.I64, a)
@@ -474,13 +479,14 @@ public final class Expressions {
     if (!(a.get(1) instanceof Literal digits)
         || !digits.type().isInteger()
         || !(digits.value() instanceof Long n)
-        || n < 0
+        || n < type.scale() - DIGITS
         || n > DIGITS) {
-      throw TableException.invalid("ROUND needs a constant number of digits, 0 to %d", DIGITS);
+      throw TableException.invalid(
+          "ROUND needs a constant number of digits, %d to %d", type.scale() - DIGITS, DIGITS);
     }
     return call(
         Function.ROUND,
-        type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, (int) Math.min(type.scale(), n)) : type,
+        type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, Math.clamp(n, 0, type.scale())) : type,
         a);
   }
 

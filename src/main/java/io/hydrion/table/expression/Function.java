@@ -17,9 +17,11 @@ public enum Function {
   MODULO,
   NEGATE,
   ABS,
+  /** -1, 0 or 1. */
+  SIGN,
   FLOOR,
   CEIL,
-  /** To a constant number of digits after the point, halves away from zero. */
+  /** To a constant number of digits after the point (-1: to tens), halves away from zero. */
   ROUND,
   SQRT,
   EXP,
@@ -28,7 +30,10 @@ public enum Function {
   POWER,
   LOWER,
   UPPER,
+  /** Takes a string and the characters to drop from its ends, by default a blank. */
   TRIM,
+  LTRIM,
+  RTRIM,
   /** In characters, or in bytes for BYTES. */
   LENGTH,
   /** Takes a string, a 1-based start position and a number of characters. */

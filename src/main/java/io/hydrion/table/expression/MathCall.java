@@ -35,7 +35,7 @@ final class MathCall extends Evaluator {
     long[] to = batch.scratch().longs();
     long unit = Expressions.one(a.type()) / Expressions.one(type());
     for (int i = 0; i < n; i++) {
-      to[i] = nulls != null && nulls[i] ? 0 : compute(a.longs()[i], unit);
+      to[i] = nulls != null && nulls[i] ? 0 : compute(a.longs()[i], unit, b.longs()[i]);
     }
     return Vector.ofLongs(type(), n, to, nulls);
   }
@@ -44,6 +44,7 @@ final class MathCall extends Evaluator {
     return switch (function) {
       case NEGATE -> -value;
       case ABS -> Math.abs(value);
+      case SIGN -> value > 0 ? 1 : value < 0 ? -1 : 0;
       case FLOOR -> Math.floor(value);
       case CEIL -> Math.ceil(value);
       case ROUND -> round(value, (int) second.longs()[row]);
@@ -57,13 +58,13 @@ final class MathCall extends Evaluator {
 
   private static double round(double value, int digits) {
     // Beyond 2^52 there are no digits after the point.
-    return !Double.isFinite(value) || Math.abs(value) >= 0x1p52
+    return !Double.isFinite(value) || (digits >= 0 && Math.abs(value) >= 0x1p52)
         ? value
         : BigDecimal.valueOf(value).setScale(digits, RoundingMode.HALF_UP).doubleValue();
   }
 
   /** Integers and decimals; {@code unit} is the place value of the last digit kept. */
-  private long compute(long value, long unit) {
+  private long compute(long value, long unit, long digits) {
     return switch (function) {
       case NEGATE, ABS -> {
         if (value == Long.MIN_VALUE) {
@@ -71,9 +72,22 @@ final class MathCall extends Evaluator {
         }
         yield function == Function.NEGATE ? -value : Math.abs(value);
       }
+      case SIGN -> Long.signum(value);
       case FLOOR -> Math.floorDiv(value, unit);
       case CEIL -> -Math.floorDiv(-value, unit);
-      default -> Decimals.divide(value, unit);
+      default ->
+          digits < 0
+              ? roundToMultiple(value, unit, Decimals.power((int) -digits))
+              : Decimals.divide(value, unit);
     };
+  }
+
+  private long roundToMultiple(long value, long unit, long step) {
+    long steps = Decimals.divide(value, unit * step);
+    long largest = type().isInteger() ? Long.MAX_VALUE : Decimals.power(type().precision()) - 1;
+    if (Math.abs(steps) > largest / step) {
+      throw TableException.value("ROUND of %d is out of range for %s", value / unit, type());
+    }
+    return steps * step;
   }
 }

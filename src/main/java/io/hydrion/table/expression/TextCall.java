@@ -9,6 +9,7 @@ import io.hydrion.table.data.Utf8;
 import io.hydrion.table.data.Vector;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
@@ -17,8 +18,11 @@ final class TextCall extends Evaluator {
   /** The longest text that a function may make. */
   private static final int LENGTH_MAX = 64 << 20;
 
-  /** Two strings of two bytes a character, and up to three bytes a character to encode one. */
-  private static final long CASE_COPIES = 8;
+  /** Three strings of two bytes a character, and up to three bytes a character to encode one. */
+  private static final long CASE_COPIES = 9;
+
+  /** Bounds the time that TRIM takes for each character that it drops. */
+  private static final int TRIMMED_MAX = 128;
 
   private final Function function;
   private final List<Evaluator> arguments;
@@ -59,17 +63,7 @@ final class TextCall extends Evaluator {
         int kept = Math.clamp(n < 0 ? all + n : n, 0, all);
         substring(a, off, len, function == Function.LEFT ? 1 : all - kept + 1, kept, to);
       }
-      case TRIM -> {
-        int start = off;
-        int end = off + len;
-        while (start < end && a[start] == ' ') {
-          start++;
-        }
-        while (end > start && a[end - 1] == ' ') {
-          end--;
-        }
-        to.append(a, start, end - start);
-      }
+      case TRIM, LTRIM, RTRIM -> trim(a, off, off + len, text(values[1], row), to);
       case SPLIT_PART ->
           splitPart(a, off, off + len, text(values[1], row), values[2].longs()[row], to);
       case LIKE_ESCAPE -> likeEscape(a, off, off + len, text(values[1], row), to);
@@ -81,10 +75,58 @@ final class TextCall extends Evaluator {
     }
   }
 
+  private void trim(byte[] a, int start, int end, byte[] characters, ColumnBuilder to) {
+    if (characters.length > TRIMMED_MAX) {
+      throw TableException.value("%s takes up to %d bytes of characters", function, TRIMMED_MAX);
+    }
+    while (function != Function.RTRIM && start < end) {
+      int next = Utf8.skip(a, start, end, 1);
+      if (!contains(characters, a, start, next)) {
+        break;
+      }
+      start = next;
+    }
+    while (function != Function.LTRIM && start < end) {
+      int last = end - 1;
+      while (last > start && (a[last] & 0xC0) == 0x80) {
+        last--;
+      }
+      if (!contains(characters, a, last, end)) {
+        break;
+      }
+      end = last;
+    }
+    to.append(a, start, end - start);
+  }
+
+  private static boolean contains(byte[] characters, byte[] a, int start, int end) {
+    for (int at = 0; at + end - start <= characters.length; at++) {
+      if (characters[at] == a[start]
+          && Arrays.equals(characters, at, at + end - start, a, start, end)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Maps each character to one other, whatever stands around it, as DuckDB does. */
   private byte[] changeCase(byte[] a, int off, int len) {
     String text = new String(a, off, len, StandardCharsets.UTF_8);
-    return Bytes.utf8(
-        function == Function.LOWER ? text.toLowerCase(Locale.ROOT) : text.toUpperCase(Locale.ROOT));
+    if (text.length() == len) { // ASCII, for which the JDK is faster
+      return Bytes.utf8(
+          function == Function.LOWER
+              ? text.toLowerCase(Locale.ROOT)
+              : text.toUpperCase(Locale.ROOT));
+    }
+    StringBuilder changed = new StringBuilder(text.length());
+    text.codePoints()
+        .map(
+            c ->
+                function == Function.LOWER
+                    ? Character.toLowerCase(c)
+                    : c == 'ß' ? 'ẞ' : Character.toUpperCase(c))
+        .forEach(changed::appendCodePoint);
+    return Bytes.utf8(changed.toString());
   }
 
   private static byte[] text(Vector values, int row) {

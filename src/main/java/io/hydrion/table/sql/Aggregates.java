@@ -51,6 +51,8 @@ final class Aggregates {
           new Own("SUM" + OF_FRAME, Kind.SUM, ReturnTypes.AGG_SUM, OperandTypes.NUMERIC),
           new Own("MIN" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.ANY),
           new Own("MAX" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("BOOL_AND" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
+          new Own("BOOL_OR" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
           continuous("QUANTILE_CONT"),
           continuous("QUANTILE_CONT" + DESCENDING),
           discrete("QUANTILE_DISC"),

@@ -37,6 +37,8 @@ final class ChangeParser {
               "."),
           Pattern.DOTALL);
   private static final Pattern NAME = Pattern.compile(WORD);
+  private static final Pattern SIZED_TYPE =
+      Pattern.compile("(DECIMAL|NUMERIC) .*|((VAR)?(CHAR|BINARY)|TEXT) \\d+|TIMESTAMP 6");
   private static final Pattern NUMBER = Pattern.compile("[+-]?" + DIGITS);
 
   /** With more characters, a number is an F64. */
@@ -54,11 +56,12 @@ final class ChangeParser {
   private int at;
 
   ChangeParser(String text, List<String> parameters) {
-    Sql.checkText(text);
+    Sql.checkLength(text);
     this.text = text;
     this.parameters = parameters;
     int placeholders = 0;
     for (Matcher found = TOKEN.matcher(text); found.find(); ) {
+      SourceText.check(found.group());
       if (found.start("blank") < 0) {
         tokens.add(new Token(found.group(), found.start(), placeholders));
         placeholders += found.group().equals("?") ? 1 : 0;
@@ -123,7 +126,10 @@ final class ChangeParser {
   private SqlChange delete() {
     expect("FROM");
     String table = name();
-    String alias = accept("AS") || !(isAt("WHERE") || isAt("")) ? name() : table;
+    String alias =
+        accept("AS") || !(isAt("WHERE") || isAt("LIMIT") || isAt("RETURNING") || isAt(""))
+            ? name()
+            : table;
     return new SqlChange.Update(table, alias, List.of(), List.of(), condition());
   }
 
@@ -140,6 +146,9 @@ final class ChangeParser {
     Schema.Builder schema = Schema.builder();
     expect("(");
     do {
+      if (isAt("LIKE")) {
+        throw unexpected("a name");
+      }
       String column = name();
       Type type = type();
       boolean hasDictionary = accept("DICT");
@@ -152,6 +161,10 @@ final class ChangeParser {
   private Type type() {
     String name = accept("DOUBLE", "PRECISION") ? "F64" : name().toUpperCase(Locale.ROOT);
     String digits = isAt("(") ? String.join(",", bracketed(this::next)) : "";
+    if (!digits.isEmpty() && !SIZED_TYPE.matcher(name + " " + digits).matches()) {
+      throw TableException.invalid(
+          "there is no type %s in tables", Printable.abbreviate(name + "(" + digits + ")", 64));
+    }
     return switch (name) {
       case "BOOLEAN" -> Type.BOOL;
       case "TINYINT", "SMALLINT", "INT", "INTEGER" -> Type.I32;
@@ -222,7 +235,11 @@ final class ChangeParser {
     } else if (written.equalsIgnoreCase("NULL")) {
       return new Constant(type -> new Literal(type, null));
     } else if (at == from + 1 && isQuoted(written, '\'')) {
-      return new Constant(type -> Expressions.literal(type, unquoted(written)));
+      return new Constant(
+          type -> {
+            SourceText.check(written, type);
+            return Expressions.literal(type, unquoted(written));
+          });
     } else if (written.equalsIgnoreCase("TRUE") || written.equalsIgnoreCase("FALSE")) {
       return constant(Expressions.literal(Type.BOOL, written));
     }

@@ -57,7 +57,7 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
       case INTERVAL -> {
         String unit = Operators.unit((SqlIntervalQualifier) last);
         yield first instanceof SqlNumericLiteral n && n.isExact()
-            ? of(n.getValueAs(BigDecimal.class), unit)
+            ? ofUnit(n.getValueAs(BigDecimal.class), unit)
             : of(BigDecimal.ONE, unit).times(first);
       }
       case MINUS_PREFIX -> {
@@ -95,7 +95,7 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
       return fields(text, first, units.getEndUnit().name());
     }
     if (text.matches(NUMBER)) {
-      return of(new BigDecimal(text), first);
+      return ofUnit(new BigDecimal(text), first);
     }
     Interval sum = NONE;
     Matcher part = PART.matcher(text);
@@ -135,6 +135,15 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
 
   private static TableException unreadable(String text) {
     return TableException.invalid("'%s' is not a valid interval", Printable.abbreviate(text, 60));
+  }
+
+  /** With the unit outside the quotes, DuckDB and PostgreSQL drop a fraction. */
+  private static Interval ofUnit(BigDecimal n, String unit) {
+    Interval interval = of(n, unit);
+    if (n.stripTrailingZeros().scale() > 0 && !unit.equals("SECOND")) {
+      throw TableException.invalid("a fraction needs its unit in the quotes: INTERVAL '1.5 days'");
+    }
+    return interval;
   }
 
   private static Interval of(BigDecimal n, String unit) {

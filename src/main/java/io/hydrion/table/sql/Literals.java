@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /** Makes Calcite's constants follow the rules of our columns. */
 final class Literals {
   private static final Pattern SINGLE_DIGIT = Pattern.compile("(?<=[- :])\\d(?!\\d)");
-  private static final int FRACTION_DIGITS = 6;
+  static final int FRACTION_DIGITS = 6;
 
   private static final Collator BY_BYTES = new Utf8Order();
 
@@ -40,7 +40,7 @@ final class Literals {
 
   private Literals() {}
 
-  /** Reads a DATE or TIMESTAMP; null for other types. Calcite knows neither a T nor an offset. */
+  /** Reads a DATE or TIMESTAMP; null for other types. Calcite knows neither a T nor a Z. */
   static @Nullable SqlLiteral time(SqlUnknownLiteral literal) {
     return switch (literal.tag) {
       case "DATE" ->
@@ -62,6 +62,7 @@ final class Literals {
 
   private static long value(Type type, SqlUnknownLiteral literal) {
     String padded = SINGLE_DIGIT.matcher(literal.getValue().strip()).replaceAll("0$0");
+    SourceText.check(padded, type);
     return (Long) Objects.requireNonNull(Expressions.literal(type, padded).value());
   }
 

@@ -1,9 +1,12 @@
 package io.hydrion.table.sql;
 
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.plan.Plan;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.calcite.sql.SqlCall;
@@ -11,9 +14,13 @@ import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlStarExclude;
+import org.apache.calcite.sql.SqlStarReplace;
+import org.apache.calcite.sql.SqlUtil;
 import org.apache.calcite.sql.util.SqlShuttle;
 import org.apache.calcite.sql.validate.SelectScope;
-import org.apache.calcite.sql.validate.SqlNameMatcher;
+import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.jspecify.annotations.Nullable;
 
 /** What the names in one SELECT refer to, where Calcite's rules differ from those of DuckDB. */
@@ -23,32 +30,49 @@ final class Names {
   private static final Set<SqlKind> GROUPINGS =
       Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
 
+  private final Validator validator;
+  private final FromColumns from;
   private final SelectScope scope;
 
-  Names(SelectScope scope) {
+  Names(Validator validator, SelectScope scope) {
+    this.validator = validator;
     this.scope = scope;
+    from = new FromColumns(validator, scope);
   }
 
   /** A sort key that is only a name means an alias first; a name in an expression a column. */
   SqlNode sortKey(SqlNode key) {
+    return withoutDirection(key) instanceof SqlIdentifier name && isSelected(name.names.getLast())
+        ? key
+        : qualify(key);
+  }
+
+  private boolean isSelected(String name) {
+    return scope.getNode().getSelectList().stream()
+        .map(SqlValidatorUtil::alias)
+        .anyMatch(name::equalsIgnoreCase);
+  }
+
+  static SqlNode withoutDirection(SqlNode key) {
     SqlNode value = key;
     while (value.isA(DIRECTIONS)) {
       value = ((SqlCall) value).operand(0);
     }
-    return value instanceof SqlIdentifier ? key : qualify(key);
+    return value;
   }
 
   /** In HAVING, a column comes before an alias if it is a key of the groups. */
   SqlNode having(SqlNode condition, SqlNodeList groups) {
     List<String> keys = keys(groups).toList();
-    return qualify(condition, name -> keys.stream().anyMatch(name::equalsIgnoreCase));
+    return qualify(
+        condition, name -> keys.stream().anyMatch(name::equalsIgnoreCase) || !isSelected(name));
   }
 
   private static Stream<String> keys(SqlNode node) {
     if (node instanceof SqlIdentifier column) {
       return Stream.of(column.names.getLast());
     }
-    return node instanceof SqlNodeList || node.isA(GROUPINGS)
+    return node instanceof SqlNodeList || node.isA(GROUPINGS) || node.getKind() == SqlKind.COALESCE
         ? parts(node).flatMap(Names::keys)
         : Stream.empty();
   }
@@ -68,20 +92,68 @@ final class Names {
 
           @Override
           public SqlNode visit(SqlIdentifier name) {
-            return isColumn(name) && isMeant.test(name.getSimple())
-                ? scope.fullyQualify(name).identifier
-                : name;
+            if (!mayBeColumn(name) || !isMeant.test(name.getSimple())) {
+              return name;
+            }
+            SqlNode column = from.find(name);
+            if (column == null || scope.lookupWindow(name.getSimple()) == null) {
+              return column == null ? name : column;
+            }
+            throw TableException.invalid("'%s' is both a window and a column", name);
           }
         };
     return Objects.requireNonNull(expression.accept(qualifier));
   }
 
-  private boolean isColumn(SqlIdentifier name) {
-    SqlNameMatcher matcher = scope.getValidator().getCatalogReader().nameMatcher();
-    return name.isSimple()
-        && scope.getValidator().makeNullaryCall(name) == null
-        && scope.lookupWindow(name.getSimple()) == null
-        && scope.findQualifyingTableNames(name.getSimple(), name, matcher).size() == 1;
+  private boolean mayBeColumn(SqlIdentifier name) {
+    return name.isSimple() && validator.makeNullaryCall(name) == null;
+  }
+
+  /** Resolves the columns of USING and NATURAL joins, which Calcite finds only in some places. */
+  void qualifyCommonColumns() {
+    SqlSelect select = scope.getNode();
+    Set<String> common = from.common();
+    if (common.isEmpty()) {
+      return;
+    }
+    List<SqlNode> items = new ArrayList<>();
+    Set<String> used = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (SqlNode item : select.getSelectList()) {
+      if (item instanceof SqlStarExclude || item instanceof SqlStarReplace) {
+        throw Scalars.unsupported("* EXCLUDE or REPLACE with USING");
+      }
+      if (item instanceof SqlIdentifier star && star.isStar()) {
+        items.addAll(star.names.size() == 1 ? expandStar(used) : List.of(star));
+        continue;
+      }
+      SqlNode value = qualify(SqlUtil.stripAs(item), common::contains);
+      String alias = SqlValidatorUtil.alias(item);
+      if (alias != null) {
+        used.add(alias);
+      }
+      items.add(alias == null ? value : SqlValidatorUtil.addAlias(value, alias));
+    }
+    select.getSelectList().clear(); // in place: the validator holds this list
+    select.getSelectList().addAll(items);
+    if (select.getWhere() != null) {
+      select.setWhere(qualify(select.getWhere(), common::contains));
+    }
+    if (select.getGroup() != null) {
+      select.setGroupBy((SqlNodeList) qualify(select.getGroup(), common::contains));
+    }
+  }
+
+  /** Calcite mixes up the common columns with the items before the star. */
+  private List<SqlNode> expandStar(Set<String> used) {
+    if (used.size() > Plan.COLUMNS_MAX) {
+      throw TableException.invalid("the statement is too complex");
+    }
+    List<SqlNode> items = new ArrayList<>();
+    for (FromColumns.Column column : from.all()) {
+      String name = SqlValidatorUtil.uniquify(column.name(), used, SqlValidatorUtil.EXPR_SUGGESTER);
+      items.add(SqlValidatorUtil.addAlias(SqlNode.clone(column.value()), name));
+    }
+    return items;
   }
 
   /**

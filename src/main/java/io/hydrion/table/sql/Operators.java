@@ -126,6 +126,8 @@ final class Operators implements SqlOperatorTable {
           function("DATE", ReturnTypes.DATE, 1, TIMESTAMP),
           function("DAY", ReturnTypes.BIGINT, 1, TIMESTAMP),
           function("LAST_DAY", ReturnTypes.DATE, 1, TIMESTAMP),
+          function("LTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
+          function("RTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
           function("STRLEN", ReturnTypes.BIGINT, 1, VARCHAR),
           function("STRPOS", ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR),
           function("CONTAINS", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR),
@@ -140,12 +142,15 @@ final class Operators implements SqlOperatorTable {
           nth(),
           neighbour(SqlKind.LAG),
           neighbour(SqlKind.LEAD),
+          SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
           extreme("GREATEST"),
           extreme("LEAST"),
           SqlBasicFunction.create(
               "LEFT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
           SqlBasicFunction.create(
               "RIGHT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
+          SqlLibraryOperators.BOOL_AND,
+          SqlLibraryOperators.BOOL_OR,
           SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL,
           SqlLibraryOperators.ENDS_WITH,
           SqlLibraryOperators.ILIKE,
@@ -315,12 +320,16 @@ final class Operators implements SqlOperatorTable {
       nameUnit(call, TIMESTAMPADD);
     } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_DIFF)) {
       nameUnit(call, TIMESTAMPDIFF);
+    } else if (call.getOperator().getName().equalsIgnoreCase("IFNULL")
+        && call.operandCount() == 2) {
+      call.setOperator(SqlStdOperatorTable.COALESCE);
     } else if (call.getKind() == SqlKind.OVER && call.operand(0) instanceof SqlBasicCall function) {
       String name = function.getOperator().getName().toUpperCase(Locale.ROOT);
-      if (Set.of("SUM", "AVG", "MIN", "MAX").contains(name)) {
+      if (Set.of("SUM", "AVG", "MIN", "MAX", "BOOL_AND", "BOOL_OR").contains(name)) {
         function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
       }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
+      Syntax.checkCast(call);
       SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
       if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
@@ -403,6 +412,9 @@ final class Operators implements SqlOperatorTable {
         || SqlTypeUtil.isInterval(from)
         || SqlTypeUtil.isInterval(to)) {
       return standard.convertCall(context, cast);
+    }
+    if (operand instanceof SqlCharStringLiteral text) {
+      SourceText.check(text.getValueAs(String.class), SqlTypes.of(to));
     }
     boolean isWritten = cast.operand(1).getParserPosition().getLineNum() > 0;
     if (!isWritten && SqlTypeUtil.isCharacter(from) == SqlTypeUtil.isCharacter(to)) {

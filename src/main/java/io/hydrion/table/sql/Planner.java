@@ -71,6 +71,18 @@ final class Planner {
           return false;
         }
 
+        /** Or else {@code b'01'} would be the column b. */
+        @Override
+        public boolean allowCharLiteralAlias() {
+          return false;
+        }
+
+        /** Or else one offset of {@code LIMIT 1, 2 OFFSET 3} would be dropped. */
+        @Override
+        public boolean isLimitStartCountAllowed() {
+          return false;
+        }
+
         /** For casts of BOOLEAN to integers. */
         @Override
         public boolean allowLenientCoercion() {
@@ -89,6 +101,7 @@ final class Planner {
       SqlValidator.Config.DEFAULT
           .withConformance(CONFORMANCE)
           .withDefaultNullCollation(NullCollation.HIGH)
+          .withTypeCoercionFactory(Coercion::new)
           .withIdentifierExpansion(true);
 
   private static final SqlToRelConverter.Config CONVERTER =
@@ -266,6 +279,7 @@ final class Planner {
       Operators.adapt(call);
     }
     if (node != null) {
+      Syntax.check(node);
       Rewrites.partsOf(node);
     }
     List<? extends @Nullable SqlNode> parts =
@@ -377,10 +391,10 @@ final class Planner {
       throws SqlParseException {
     int parameters = scan(text);
     SqlNode parsed = parse(text);
-    adapt(parsed, 0);
     if (!parsed.isA(SqlKind.QUERY)) {
       throw TableException.invalid("only queries can be run, not %s", parsed.getKind());
     }
+    adapt(parsed, 0);
     parsed.accept(new Groupings());
     SqlTypes types = new SqlTypes(check);
     CalciteSchema schema = CalciteSchema.createRootSchema(false, false);

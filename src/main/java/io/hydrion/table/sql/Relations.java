@@ -18,6 +18,7 @@ import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.table.plan.WindowCall;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -349,6 +350,11 @@ final class Relations {
       throw Scalars.unsupported(call.toString());
     }
     Expression otherwise = a.size() > 2 ? a.get(2) : new Literal(value.type(), null);
+    if (otherwise instanceof Literal constant
+        && otherwise.type().equals(Type.TEXT)
+        && constant.value() instanceof byte[] text) {
+      SourceText.check(new String(text, StandardCharsets.UTF_8), value.type());
+    }
     Type type = Expressions.choose(List.of(new Branch(Expressions.TRUE, value)), otherwise).type();
     return new WindowCall.Neighbour(
         Expressions.cast(value, type), direction * rows, Expressions.cast(otherwise, type));

@@ -4,6 +4,7 @@ import io.hydrion.table.data.TableException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import org.apache.calcite.sql.JoinConditionType;
 import org.apache.calcite.sql.JoinType;
 import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
@@ -78,6 +79,7 @@ final class Rewrites {
       return comparison(call);
     }
     return switch (call.getKind()) {
+      case IN, NOT_IN, SOME, ALL -> parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
       case PLUS, MINUS -> shift(call);
       case ITEM ->
           call.operand(1) instanceof SqlBasicCall type
@@ -92,6 +94,7 @@ final class Rewrites {
               : null;
       case OTHER_FUNCTION -> isEpochOfInterval(call) ? epoch(call.operand(1), position) : null;
       case SAFE_CAST -> {
+        Syntax.checkCast(call);
         SqlNode type =
             SqlStdOperatorTable.CAST.createCall(
                 position, SqlLiteral.createNull(position), call.operand(1));
@@ -122,7 +125,9 @@ final class Rewrites {
 
   /** Makes {@code a, b RIGHT JOIN c} join b and c first. The grammar goes from left to right. */
   private static @Nullable SqlNode commaLast(SqlJoin join) {
-    if (!join.isNatural() && !join.getJoinType().generatesNullsOnLeft()) {
+    if (!join.isNatural()
+        && join.getConditionType() != JoinConditionType.USING
+        && !join.getJoinType().generatesNullsOnLeft()) {
       return null;
     }
     for (SqlJoin above = join; above.getLeft() instanceof SqlJoin below; above = below) {

@@ -216,12 +216,15 @@ final class Scalars {
       case "/" -> Expressions.call(Function.DIVIDE, a);
       case "%", "MOD" -> Expressions.call(Function.MODULO, a);
       case "ABS" -> Expressions.call(Function.ABS, a);
+      case "SIGN" -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64);
       case "ROUND" -> Expressions.call(Function.ROUND, a);
       case "SQRT" -> Expressions.call(Function.SQRT, a);
       case "EXP" -> Expressions.call(Function.EXP, a);
       case "LN" -> Expressions.call(Function.LN, a);
       case "LOG10" -> Expressions.call(Function.LOG10, a);
       case "POWER" -> Expressions.call(Function.POWER, a);
+      case "LTRIM" -> Expressions.call(Function.LTRIM, a);
+      case "RTRIM" -> Expressions.call(Function.RTRIM, a);
       case "LOWER" -> Expressions.call(Function.LOWER, a);
       case "UPPER" -> Expressions.call(Function.UPPER, a);
       case "CHAR_LENGTH", "CHARACTER_LENGTH", "LENGTH" -> Expressions.call(Function.LENGTH, a);
@@ -250,7 +253,13 @@ final class Scalars {
       case "+" ->
           Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
       case "-" -> Expressions.call(Function.SUBTRACT, a);
-      case "$TRY_CAST" -> tryCast(a.getFirst(), call.getType());
+      case "$TRY_CAST" -> {
+        if (call.getOperands().getFirst() instanceof RexLiteral constant
+            && constant.getValue2() instanceof String text) {
+          SourceText.check(text, SqlTypes.of(call.getType()));
+        }
+        yield tryCast(a.getFirst(), call.getType());
+      }
       case "STRLEN" ->
           Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
       case "POSITION" -> Expressions.call(Function.STRPOS, a.reversed());
@@ -372,14 +381,13 @@ final class Scalars {
 
   private Expression trim(RexCall call, List<Expression> columns) {
     List<RexNode> a = call.getOperands();
-    boolean both =
-        ((RexLiteral) a.get(0)).getValueAs(SqlTrimFunction.Flag.class) == SqlTrimFunction.Flag.BOTH;
-    if (!both
-        || !(a.get(1) instanceof RexLiteral blank)
-        || !value(blank, String.class).equals(" ")) {
-      throw unsupported(call.toString());
-    }
-    return Expressions.call(Function.TRIM, translate(a.get(2), columns));
+    Function function =
+        switch (value((RexLiteral) a.getFirst(), SqlTrimFunction.Flag.class)) {
+          case BOTH -> Function.TRIM;
+          case LEADING -> Function.LTRIM;
+          case TRAILING -> Function.RTRIM;
+        };
+    return Expressions.call(function, translate(a.get(2), columns), translate(a.get(1), columns));
   }
 
   /** A pattern whose escape character is the one that was given, or none. */

@@ -58,7 +58,7 @@ public final class Sql {
    */
   public static Plan plan(
       String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
-    checkText(text);
+    checkLength(text);
     Map<String, Scan> scans = byName(tables);
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
@@ -87,18 +87,9 @@ public final class Sql {
     return scans;
   }
 
-  static void checkText(String text) {
+  static void checkLength(String text) {
     if (text.length() > LENGTH_MAX) {
       throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
-    }
-    // Calcite would skip the rest of the line, where DuckDB divides.
-    if (text.contains("//")
-        && ChangeParser.TOKEN
-            .matcher(text)
-            .results()
-            .anyMatch(token -> token.group().startsWith("//"))) {
-      throw TableException.invalid(
-          "// is neither a comment nor an operator: use -- or FLOOR(a / b)");
     }
   }
 
@@ -128,7 +119,7 @@ public final class Sql {
     DeferredJars.load();
     Statement planned;
     try {
-      planned = Planner.plan(key.text, tables, check);
+      planned = Planner.plan(SourceText.withoutComments(key.text), tables, check);
     } catch (NoClassDefFoundError e) {
       throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
     }

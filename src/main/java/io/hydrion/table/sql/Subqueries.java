@@ -1,7 +1,10 @@
 package io.hydrion.table.sql;
 
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.apache.calcite.plan.RelOptUtil;
 import org.apache.calcite.rel.RelHomogeneousShuttle;
@@ -10,19 +13,66 @@ import org.apache.calcite.rel.core.Aggregate;
 import org.apache.calcite.rel.core.Correlate;
 import org.apache.calcite.rel.core.CorrelationId;
 import org.apache.calcite.rel.core.Filter;
+import org.apache.calcite.rel.core.Join;
 import org.apache.calcite.rel.core.JoinRelType;
 import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rex.RexBuilder;
+import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexShuttle;
 import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.util.ImmutableBitSet;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps from Calcite the subqueries that it would rewrite wrongly. */
 final class Subqueries {
   private Subqueries() {}
+
+  /**
+   * Hides a comparison with a subquery behind one of our casts; null for one with a list. Calcite
+   * would simplify it as if it were NULL only when its left side is.
+   */
+  static @Nullable SqlNode hide(SqlCall test) {
+    SqlParserPos position = test.getParserPosition();
+    SqlNode type =
+        new SqlDataTypeSpec(new SqlBasicTypeNameSpec(SqlTypeName.BOOLEAN, position), position);
+    return test.operand(1).isA(SqlKind.QUERY)
+        ? SqlStdOperatorTable.CAST.createCall(position, test, type)
+        : null;
+  }
+
+  /** Undoes {@link #hide} in conditions, so that they can become plain joins. */
+  private static RelNode reveal(RelNode node) {
+    if (!(node instanceof Filter || node instanceof Join)) {
+      return node;
+    }
+    return node.accept(
+        new RexShuttle() {
+          @Override
+          public RexNode visitCall(RexCall call) {
+            if (call.getOperator().equals(Operators.CAST)
+                && SqlTypeUtil.isBoolean(call.getType())) {
+              RexNode test = call.getOperands().getFirst();
+              if ((test.isA(SqlKind.NOT) ? RexUtil.not(test) : test)
+                  .isA(Set.of(SqlKind.IN, SqlKind.SOME))) {
+                return test;
+              }
+            }
+            return super.visitCall(call);
+          }
+        });
+  }
 
   /**
    * Rewrites the subqueries of a plan into forms that Calcite removes correctly.
@@ -34,19 +84,29 @@ final class Subqueries {
         new RelHomogeneousShuttle() {
           @Override
           public RelNode visit(RelNode original) {
-            RelNode node = super.visit(original);
+            RelNode node = reveal(super.visit(original));
             List<RexNode> conditions =
                 node instanceof Filter filter
                     ? RelOptUtil.conjunctions(filter.getCondition())
                     : List.of();
-            return node.accept(
-                new RexShuttle() {
-                  @Override
-                  public RexNode visitSubQuery(RexSubQuery subquery) {
-                    check(subquery, conditions.contains(subquery));
-                    return normalize((RexSubQuery) super.visitSubQuery(subquery));
-                  }
-                });
+            RelNode normal =
+                node.accept(
+                    new RexShuttle() {
+                      @Override
+                      public RexNode visitSubQuery(RexSubQuery subquery) {
+                        check(subquery, conditions.contains(subquery));
+                        RexNode test = normalize((RexSubQuery) super.visitSubQuery(subquery));
+                        return subquery.getKind() == SqlKind.IN
+                                && subquery.getType().isNullable()
+                                && !isTerm(subquery, node)
+                            ? threeValued(test, node.getCluster().getRexBuilder())
+                            : test;
+                      }
+                    });
+            if (normal instanceof Join join) {
+              checkJoin(join);
+            }
+            return normal;
           }
         });
   }
@@ -63,6 +123,42 @@ final class Subqueries {
             SqlStdOperatorTable.OR,
             RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_LT),
             RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_GT));
+  }
+
+  /** Whether a subquery, or its negation, is a condition of its own in WHERE or ON. */
+  private static boolean isTerm(RexSubQuery subquery, RelNode node) {
+    List<RexNode> terms = new ArrayList<>();
+    RexNode condition =
+        node instanceof Filter filter
+            ? filter.getCondition()
+            : node instanceof Join join ? join.getCondition() : null;
+    RelOptUtil.decomposeConjunction(condition, terms);
+    return terms.contains(subquery) || terms.contains(RexUtil.not(subquery));
+  }
+
+  /**
+   * Below IS TRUE and the like, Calcite takes a short cut that confuses an unknown IN with a true
+   * one. It takes none inside a CASE; our casts keep it from simplifying this one away.
+   */
+  private static RexNode threeValued(RexNode test, RexBuilder builder) {
+    RelDataType number = ((SqlTypes) builder.getTypeFactory()).of(Type.I64, true);
+    RexNode choice =
+        builder.makeCall(
+            SqlStdOperatorTable.CASE,
+            builder.makeCall(Operators.CAST, builder.makeLiteral(true)),
+            builder.makeCall(number, Operators.CAST, List.of(test)),
+            builder.makeNullLiteral(number));
+    return builder.makeCall(test.getType(), Operators.CAST, List.of(choice));
+  }
+
+  /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
+  private static void checkJoin(Join join) {
+    List<RexSubQuery> all = RexUtil.SubQueryCollector.collect(join);
+    if (all.size() > 1
+        && all.stream().anyMatch(one -> !RelOptUtil.getVariablesUsed(one.rel).isEmpty())) {
+      throw TableException.invalid(
+          "a correlated subquery in ON must be the only one there, and not = ALL or <> ANY");
+    }
   }
 
   private static void check(RexSubQuery subquery, boolean isCondition) {

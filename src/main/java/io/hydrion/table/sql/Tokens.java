@@ -29,6 +29,7 @@ final class Tokens {
   private static final Pattern CAST = Pattern.compile("(?i)(TRY_|SAFE_)?CAST");
   private static final Pattern UNIT =
       Pattern.compile("(?i)(YEAR|QUARTER|MONTH|WEEK|DAY|HOUR|MINUTE|SECOND)S?");
+  private static final Pattern BARE_NUMBER = Pattern.compile("'[-+\\d.\\s]+'");
   private static final Pattern SMALL_UNIT = Pattern.compile("(?i)(MILLI|MICRO)SECONDS?");
 
   private static final List<Integer> CAST_TO_INTERVAL =
@@ -61,6 +62,7 @@ final class Tokens {
       respell(all.subList(i, all.size()));
     }
     respellWords(all);
+    checkComparisons(all);
     addMissingTables(all);
     Token last = parser.token;
     for (Token token : all) {
@@ -96,10 +98,38 @@ final class Tokens {
         && next.kind != SqlBabelParserImpl.LPAREN) {
       word.kind = SqlBabelParserImpl.IDENTIFIER;
     }
+    if (word.image.regionMatches(true, 0, "U&", 0, 2)
+        && (word.image.contains("\\+") || next.kind == SqlBabelParserImpl.UESCAPE)) {
+      throw Scalars.unsupported(word.image); // Calcite reads four digits, also after a plus
+    }
+    if (word.image.startsWith("_")
+        && Character.isDigit(before.image.charAt(before.image.length() - 1))
+        && before.endLine == word.beginLine
+        && before.endColumn + 1 == word.beginColumn) {
+      throw TableException.invalid("a number can't contain _");
+    }
     switch (word.image.toUpperCase(Locale.ROOT)) {
       case "SEMI", "ANTI" -> {
         if (next.kind == SqlBabelParserImpl.JOIN) {
           throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
+        }
+      }
+      case "UNKNOWN" -> word.kind = SqlBabelParserImpl.IDENTIFIER;
+      case "IS" -> {
+        Token value = next.kind == SqlBabelParserImpl.NOT ? tokens.get(2) : next;
+        if (value.kind == SqlBabelParserImpl.UNKNOWN) {
+          tokens.set(tokens.indexOf(value), token(SqlBabelParserImpl.NULL, value));
+        }
+      }
+      case "ARRAY" -> {
+        if (before.kind == SqlBabelParserImpl.RBRACKET) {
+          throw Scalars.unsupported("ARRAY");
+        }
+      }
+      case "SECOND" -> {
+        if (next.kind == SqlBabelParserImpl.LPAREN
+            && (isString(before) || before.kind == SqlBabelParserImpl.TO)) {
+          throw Scalars.unsupported("an interval with a precision");
         }
       }
       case "ISNULL", "NOTNULL" -> {
@@ -114,6 +144,40 @@ final class Tokens {
         }
       }
       default -> {}
+    }
+  }
+
+  /**
+   * Refuses {@code a IS DISTINCT FROM b < c} and {@code a < b = ANY (...)}, which the grammar
+   * groups in its own way. Only the tokens tell whether there were brackets.
+   */
+  private static void checkComparisons(List<Token> tokens) {
+    // For each depth of brackets and CASE.
+    BitSet isCompared = new BitSet();
+    BitSet awaitsAnd = new BitSet();
+    int depth = 0;
+    for (int i = 1; i < tokens.size(); i++) {
+      switch (tokens.get(i).image.toUpperCase(Locale.ROOT)) {
+        case "(", "CASE" -> isCompared.clear(++depth);
+        case ")", "END" -> depth = Math.max(0, depth - 1);
+        case "=", "<>", "!=", "<", "<=", ">", ">=", "<=>" -> {
+          if (isCompared.get(depth)) {
+            throw TableException.invalid(
+                "a chain of comparisons needs brackets, as in (a < b) = c");
+          }
+          isCompared.set(depth);
+        }
+        case "FROM" -> isCompared.set(depth, tokens.get(i - 1).kind == SqlBabelParserImpl.DISTINCT);
+        case "LIKE", "ILIKE" -> isCompared.set(depth);
+        case "BETWEEN" -> {
+          isCompared.set(depth);
+          awaitsAnd.set(depth);
+        }
+        case "AND" -> (awaitsAnd.get(depth) ? awaitsAnd : isCompared).clear(depth);
+        case ",", "OR", "IS", "WHEN", "THEN", "ELSE" -> isCompared.clear(depth);
+        case "SELECT", "ON", "WHERE", "BY", "HAVING", "QUALIFY" -> isCompared.clear(depth);
+        default -> {}
+      }
     }
   }
 
@@ -186,6 +250,9 @@ final class Tokens {
       second.image = "'" + second.image.replace("'", "") + " " + third.image + "'";
       tokens.set(2, token(SqlBabelParserImpl.SECOND, third));
     } else if (isString(second) && !UNIT.matcher(third.image).matches()) {
+      if (BARE_NUMBER.matcher(second.image).matches()) {
+        throw TableException.invalid("an interval needs a unit from YEAR to MICROSECOND");
+      }
       tokens.add(2, token(SqlBabelParserImpl.SECOND, second));
     }
   }
@@ -203,7 +270,7 @@ final class Tokens {
    * becomes a subscript, {@code b[CAST(NULL AS INT)]}, which {@link Rewrites} makes a cast.
    */
   private static void cast(List<Token> tokens) {
-    int end = tokens.get(2).kind == SqlBabelParserImpl.PRECISION ? 3 : 2;
+    int end = tokens.get(2).image.matches("(?i)PRECISION|VARYING") ? 3 : 2;
     if (tokens.get(end).kind == SqlBabelParserImpl.LPAREN) {
       // A length, or a precision and a scale.
       end +=

@@ -2,7 +2,9 @@ package io.hydrion.table.sql;
 
 import io.hydrion.table.data.TableException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
@@ -17,10 +19,15 @@ import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.SqlWindow;
+import org.apache.calcite.sql.SqlWithItem;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.DelegatingScope;
+import org.apache.calcite.sql.validate.IdentifierNamespace;
+import org.apache.calcite.sql.validate.ListScope;
 import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
 import org.apache.calcite.sql.validate.SqlValidatorImpl;
+import org.apache.calcite.sql.validate.SqlValidatorNamespace;
 import org.apache.calcite.sql.validate.SqlValidatorScope;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +38,7 @@ final class Validator extends SqlValidatorImpl {
       Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
 
   private final Runnable check;
+  private final Map<SqlValidatorNamespace, String> aliases = new HashMap<>();
 
   Validator(SqlValidatorCatalogReader catalog, SqlTypes types, Config config, Runnable check) {
     super(new Operators(), catalog, types, config);
@@ -115,6 +123,13 @@ final class Validator extends SqlValidatorImpl {
   protected SqlNode performUnconditionalRewrites(@Nullable SqlNode node, boolean underFrom) {
     if (node instanceof SqlOrderBy outer && outer.query instanceof SqlOrderBy inner) {
       check.run();
+      if (inner.fetch != null
+          && outer.offset != null
+          && outer.fetch == null
+          && outer.orderList.isEmpty()) {
+        // DuckDB and PostgreSQL skip these rows first, in spite of the brackets.
+        throw Scalars.unsupported("(... LIMIT n) OFFSET m");
+      }
       SqlNode query = performUnconditionalRewrites(inner, false);
       node =
           new SqlOrderBy(
@@ -124,13 +139,48 @@ final class Validator extends SqlValidatorImpl {
   }
 
   private Names names(SqlSelect select) {
-    return new Names(Objects.requireNonNull(getRawSelectScope(select)));
+    return new Names(this, Objects.requireNonNull(getRawSelectScope(select)));
   }
 
   @Override
   protected void validateSelect(SqlSelect select, RelDataType target) {
     super.validateSelect(select, target);
     select.getOperandList().forEach(names(select)::checkAggregates);
+  }
+
+  /** The first clause after FROM; Calcite calls this also for a query without WHERE. */
+  @Override
+  protected void validateWhereClause(SqlSelect select) {
+    names(select).qualifyCommonColumns();
+    super.validateWhereClause(select);
+  }
+
+  /** Spells a reference to a WITH query like its name: here alone, Calcite minds the case. */
+  @Override
+  protected void registerNamespace(
+      @Nullable SqlValidatorScope scope,
+      @Nullable String alias,
+      SqlValidatorNamespace namespace,
+      boolean forceNullable) {
+    if (namespace instanceof IdentifierNamespace table && table.getId().isSimple()) {
+      for (var at = scope; at instanceof DelegatingScope inner; at = inner.getParent()) {
+        if (inner instanceof ListScope
+            && inner.getNode() instanceof SqlWithItem query
+            && query.name.getSimple().equalsIgnoreCase(table.getId().getSimple())) {
+          table.getId().setNames(query.name.names, null);
+          break;
+        }
+      }
+    }
+    if (alias != null) {
+      aliases.put(namespace, alias);
+    }
+    super.registerNamespace(scope, alias, namespace, forceNullable);
+  }
+
+  /** The name of a table in FROM, which Calcite may have made up. */
+  String alias(SqlValidatorNamespace table) {
+    return Objects.requireNonNull(aliases.get(table));
   }
 
   @Override
@@ -170,7 +220,8 @@ final class Validator extends SqlValidatorImpl {
     }
   }
 
-  private List<String> commonColumns(SqlJoin join) {
+  List<String> commonColumns(SqlJoin join) {
+    check.run();
     return Objects.requireNonNullElse(usingNames(join), List.of());
   }
 

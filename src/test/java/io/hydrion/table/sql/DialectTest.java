@@ -3,6 +3,7 @@ package io.hydrion.table.sql;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.table.data.TableException;
 import java.sql.SQLException;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -52,6 +53,30 @@ class DialectTest {
         ", w AS (SELECT a FROM t ORDER BY b DESC, a) SELECT a + 1 FROM w WHERE a > 1",
         "SELECT (SELECT c FROM u WHERE u.a = t.a ORDER BY c) FROM t ORDER BY a",
         "SELECT (SELECT SUM(b + c) + SUM(b) FILTER (WHERE c = 1) FROM u) FROM t ORDER BY a",
+        ", U2 AS (SELECT 1) SELECT * FROM (WITH T AS (SELECT 7) SELECT * FROM t, u2)",
+        "SELECT COALESCE(NULLIF(a, 1), '10') > '3', (a > 1) = 2, 1 = (a > 1) FROM t ORDER "
+            + "BY a",
+        "SELECT 1 /***/ + 1 /*+ a */, '/* /*', E'a\\tb\\\\q'",
+        "SELECT (a IS DISTINCT FROM 1) < (b = 5), a = 1 OR a BETWEEN 2 AND 3 AND b = 5 FROM" + " t",
+        "SELECT UPPER('ßŉﬁᾳé'), LOWER('İΑΣ'), 'İ' ILIKE 'i'",
+        "SELECT * FROM (SELECT 9 AS a) v, t JOIN u USING (a)",
+        "SELECT b FROM t FULL JOIN u USING (a) WHERE a > 2 ORDER BY a DESC",
+        "SELECT a, SUM(c) FROM t FULL JOIN u USING (a) GROUP BY a HAVING a > 3 ORDER BY -a",
+        "SELECT a FROM t RIGHT JOIN u USING (a) CROSS JOIN (SELECT 1) v WHERE a > 2",
+        "SELECT LTRIM(' a '), RTRIM(' a '), RTRIM('éäé😀', '😀é'), TRIM(LEADING 'ba' FROM "
+            + "'abca')",
+        "SELECT IFNULL(NULLIF(a, 1), 7), SIGN(a - 2), SIGN(a * -0.1), SIGN(b / 9) FROM t",
+        "SELECT BOOL_OR(a > 3), BOOL_AND(a > 3), BOOL_OR(a > 3) FILTER (WHERE a > 9) FROM t",
+        "SELECT ROUND(a * -5, -1), ROUND(14.99, -1), ROUND(a * 75e0, -2), ROUND(26e16, -17)"
+            + " FROM t",
+        "SELECT TIMESTAMP '2024-01-01 10:00:00+00:00', '2024-01-01T10:00:00Z'::TIMESTAMP(6)",
+        "SELECT c, *, u.*, * FROM t JOIN u USING (a)",
+        "SELECT * FROM t JOIN u USING (a) GROUP BY a, b, c",
+        "SELECT * FROM t, LATERAL (SELECT a + 1 AS z) ORDER BY -z",
+        "SELECT unknown, NOT unknown IS NOT UNKNOWN FROM (SELECT TRUE AS unknown)",
+        "SELECT 0 IN (SELECT NULLIF(c, 1) FROM u) IS TRUE, 0 IN (SELECT NULLIF(c, 7) FROM u)"
+            + " IS NOT FALSE, 3 IN (SELECT NULLIF(c, 2) FROM u) IS NOT FALSE",
+        "SELECT ((a IN (SELECT NULLIF(c, 1) FROM u)) = (b > 9)) IS TRUE FROM t ORDER BY a",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",
@@ -83,6 +108,42 @@ class DialectTest {
           SELECT a FROM t NATURAL JOIN u NATURAL FULL JOIN t s > use ON
           SELECT a + 1 || '0' FROM t > brackets
           SELECT a || 1 / 2 FROM t > brackets
+          SELECT TRUE IS DISTINCT FROM FALSE < TRUE > chain of comparisons
+          SELECT TRUE < FALSE = ANY (SELECT TRUE) > chain of comparisons
+          SELECT SUM(a) WITHIN DISTINCT (b) FROM t > WITHIN DISTINCT
+          SELECT LAG(DISTINCT a) OVER (ORDER BY a) FROM t > DISTINCT
+          SELECT SUM(a) OVER (ORDER BY a ROWS 2 PRECEDING DISALLOW PARTIAL) FROM t > PARTIAL
+          SELECT TRY_CAST('2024-01-02' AS DATE FORMAT 'YYYY-DD-MM') > FORMAT
+          SELECT CAST('a' AS VARCHAR CHARACTER SET latin1) > CHARACTER SET
+          SELECT NOW()::TIMESTAMP(0) > TIMESTAMP(0)
+          SELECT 1::INT ARRAY > ARRAY
+          SELECT NOW() + INTERVAL '1' DECADE > needs a unit
+          SELECT NOW() + INTERVAL '1.5' DAY > fraction
+          SELECT NOW() + INTERVAL '1.55' SECOND(1) > precision
+          SELECT TIMESTAMP '2024-01-01 10:00:00+02' > offset
+          SELECT NOW() < '2024-01-01 10:00:00-00:30' > offset
+          SELECT TRY_CAST('2024-01-01 10:00:00+02' AS TIMESTAMP) > offset
+          SELECT (NOW(), NOW()) OVERLAPS (NOW(), NOW()) > OVERLAPS
+          SELECT b'01' FROM t > alias
+          SELECT E'\\xc3\\xa9' > escapes
+          SELECT U&'\\+01F600' > can't be computed
+          SELECT '\\x41'::BYTES > escapes
+          SELECT 1 /* /* */ + 1 -- */ > comment
+          SELECT 9223372036854775809 - 9223372036854775808 > 64 bits
+          SELECT ROUND(9223372036854775807, -1) > out of range
+          SELECT a BY b FROM t > BY
+          SELECT a FROM t TABLESAMPLE SUBSTITUTE('a') > TABLESAMPLE
+          SELECT * FROM t PIVOT (COUNT(*) FOR a IN (1, NULL)) > PIVOT
+          SELECT a FROM t ORDER BY 1.5 > position
+          SELECT a FROM t LIMIT 1, 2 OFFSET 3 > LIMIT
+          , T AS (SELECT 1) SELECT 1 > twice
+          SELECT 1.0_1 > can't contain _
+          SELECT * FROM ((SELECT a FROM t ORDER BY a LIMIT 3) OFFSET 1) > OFFSET
+          SELECT -a AS a FROM t WINDOW a AS () ORDER BY a + 0 > both a window
+          SELECT 'true' LIKE 'true' = ANY (SELECT TRUE) > brackets
+          SELECT LAG(NOW(), 1, '2024-01-01 10:00+02') OVER (ORDER BY a) FROM t > offset
+          SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets
+          SELECT 1 FROM t LEFT JOIN u ON b != ANY (SELECT c FROM u WHERE a < b) > only one
           SELECT 7 // 2 > neither a comment
           SELECT a FROM t LIMIT 1.0 > whole numbers
           SELECT LAG(a, 0.1) OVER (ORDER BY a) FROM t > can't be computed
@@ -107,5 +168,35 @@ class DialectTest {
   void queryInBrackets_takesAnotherLimit(String end) throws SQLException {
     String sql = "(SELECT a FROM (VALUES (1), (2), (3)) t(a) ORDER BY a " + end;
     assertThat(duck.actual(sql)).isEqualTo(duck.expected(sql));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "DELETE FROM t LIMIT",
+        "DELETE FROM t /* WHERE a = 1",
+        "CREATE TABLE t (a TIMESTAMP(0))",
+        "CREATE TABLE t (a FLOAT(10))",
+        "CREATE TABLE t (LIKE text)"
+      })
+  void change_withAPartThatWouldBeIgnored_isRefused(String sql) {
+    assertThatThrownBy(() -> SqlChange.parse(sql, List.of())).isInstanceOf(TableException.class);
+  }
+
+  /** The answers are those of PostgreSQL 15. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          SUBSTRING('bcd', -1, 3) > 'b'
+          (1, NULLIF(1, 1)) = (1, 5) > NULL
+          0.1::FLOAT = 0.1::DOUBLE PRECISION > TRUE
+          LAG(1, 1, 0.5) OVER (ORDER BY 1) > 0.5
+          """)
+  void whereDuckDbDiffers_theAnswerIsThatOfPostgreSql(String value, String answer)
+      throws SQLException {
+    assertThat(duck.actual("SELECT " + value)).isEqualTo(duck.expected("SELECT " + answer));
   }
 }
