@@ -26,6 +26,7 @@ import org.apache.calcite.rex.RexDynamicParam;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
 import org.apache.calcite.sql.fun.SqlLikeOperator;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
@@ -76,6 +77,7 @@ final class Scalars {
       case RexInputRef input -> columns.get(input.getIndex());
       case RexLiteral literal -> literal(literal);
       case RexDynamicParam parameter -> parameter(parameter);
+      case RexSubQuery unused -> throw unsupported("a subquery in this place");
       case RexCall call -> call(call, columns);
       default -> throw unsupported(node.toString());
     };

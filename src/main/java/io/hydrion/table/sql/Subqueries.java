@@ -153,7 +153,17 @@ final class Subqueries {
 
   /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
   private static void checkJoin(Join join) {
-    List<RexSubQuery> all = RexUtil.SubQueryCollector.collect(join);
+    List<RexSubQuery> all = new ArrayList<>();
+    RexNode unused =
+        join.getCondition()
+            .accept(
+                new RexShuttle() {
+                  @Override
+                  public RexNode visitSubQuery(RexSubQuery subquery) {
+                    all.add(subquery);
+                    return super.visitSubQuery(subquery);
+                  }
+                });
     if (all.size() > 1
         && all.stream().anyMatch(one -> !RelOptUtil.getVariablesUsed(one.rel).isEmpty())) {
       throw TableException.invalid(

@@ -144,6 +144,7 @@ class DialectTest {
           SELECT LAG(NOW(), 1, '2024-01-01 10:00+02') OVER (ORDER BY a) FROM t > offset
           SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets
           SELECT 1 FROM t LEFT JOIN u ON b != ANY (SELECT c FROM u WHERE a < b) > only one
+          SELECT 1 FROM t LEFT JOIN u ON b + c IN (SELECT a FROM t) > in this place
           SELECT 7 // 2 > neither a comment
           SELECT a FROM t LIMIT 1.0 > whole numbers
           SELECT LAG(a, 0.1) OVER (ORDER BY a) FROM t > can't be computed

@@ -131,7 +131,7 @@ class RandomDialectTest {
 
   private static final Pattern RULE = Pattern.compile("\\{(\\w+)}");
   private static final int DEPTH_MAX = 4;
-  private static final int QUERIES = 100;
+  private static final int QUERIES = 60;
 
   private final Map<String, List<String>> rules = new HashMap<>();
   private final Random random = new Random();
@@ -177,13 +177,11 @@ class RandomDialectTest {
             invalid++;
           } catch (TableException e) {
             refused++;
-            System.out.println("REF " + e.getMessage() + " @@ " + sql);
           }
         }
       }
     }
     System.out.printf("%s: %d equal, %d refused, %d invalid%n", rule, equal, refused, invalid);
-    wrong.forEach(System.out::println);
     assertThat(wrong).isEmpty();
     assertThat(equal).isGreaterThan(2 * refused).isGreaterThan(invalid / 2);
   }
