@@ -329,7 +329,7 @@ final class Operators implements SqlOperatorTable {
         function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
       }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
-      Syntax.checkCast(call);
+      SupportedSyntax.checkCast(call);
       SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
       if (name != null) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));

@@ -71,13 +71,13 @@ final class Planner {
           return false;
         }
 
-        /** Or else {@code b'01'} would be the column b. */
+        // Or else b'01' would be the column b.
         @Override
         public boolean allowCharLiteralAlias() {
           return false;
         }
 
-        /** Or else one offset of {@code LIMIT 1, 2 OFFSET 3} would be dropped. */
+        // Or else one offset of LIMIT 1, 2 OFFSET 3 would be dropped.
         @Override
         public boolean isLimitStartCountAllowed() {
           return false;
@@ -279,7 +279,7 @@ final class Planner {
       Operators.adapt(call);
     }
     if (node != null) {
-      Syntax.check(node);
+      SupportedSyntax.check(node);
       Rewrites.partsOf(node);
     }
     List<? extends @Nullable SqlNode> parts =

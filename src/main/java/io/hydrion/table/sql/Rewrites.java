@@ -94,7 +94,7 @@ final class Rewrites {
               : null;
       case OTHER_FUNCTION -> isEpochOfInterval(call) ? epoch(call.operand(1), position) : null;
       case SAFE_CAST -> {
-        Syntax.checkCast(call);
+        SupportedSyntax.checkCast(call);
         SqlNode type =
             SqlStdOperatorTable.CAST.createCall(
                 position, SqlLiteral.createNull(position), call.operand(1));

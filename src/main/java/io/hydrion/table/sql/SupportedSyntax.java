@@ -24,7 +24,7 @@ import org.apache.calcite.sql.SqlWithItem;
  * The part of Calcite's grammar that we implement. Calcite expands or drops much of the rest before
  * we see a plan, so it is refused in the syntax tree (decision 194).
  */
-final class Syntax {
+final class SupportedSyntax {
   /** Most functions have no kind of their own yet; {@link Scalars} refuses the unknown ones. */
   private static final Set<SqlKind> KINDS =
       Pattern.compile("\\s+")
@@ -46,7 +46,7 @@ final class Syntax {
   private static final Pattern ONE_ROW =
       Pattern.compile("(?i)LAG|LEAD|NTILE|(FIRST|LAST|NTH)_VALUE");
 
-  private Syntax() {}
+  private SupportedSyntax() {}
 
   /**
    * Checks a node, but not its parts, once it has been rewritten.
@@ -61,10 +61,10 @@ final class Syntax {
       case SqlSelect select -> {
         refuseIf(select.hasByClause(), "SELECT ... BY");
         if (select.getGroup() != null) {
-          select.getGroup().forEach(Syntax::checkPosition);
+          select.getGroup().forEach(SupportedSyntax::checkPosition);
         }
       }
-      case SqlOrderBy sorted -> sorted.orderList.forEach(Syntax::checkPosition);
+      case SqlOrderBy sorted -> sorted.orderList.forEach(SupportedSyntax::checkPosition);
       case SqlNumericLiteral number ->
           refuseIf(
               number.isInteger()
