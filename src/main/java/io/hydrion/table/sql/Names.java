@@ -30,6 +30,8 @@ final class Names {
   private static final Set<SqlKind> GROUPINGS =
       Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
 
+  private static final Predicate<String> ALL = name -> true;
+
   private final Validator validator;
   private final FromColumns from;
   private final SelectScope scope;
@@ -79,7 +81,7 @@ final class Names {
 
   /** Puts its table before each column of an expression, so that no alias hides it. */
   SqlNode qualify(SqlNode expression) {
-    return qualify(expression, name -> true);
+    return qualify(expression, ALL);
   }
 
   private SqlNode qualify(SqlNode expression, Predicate<String> isMeant) {
@@ -87,6 +89,9 @@ final class Names {
         new SqlShuttle() {
           @Override
           public @Nullable SqlNode visit(SqlCall call) {
+            if (!isMeant.equals(ALL) && call.isA(Set.of(SqlKind.FILTER, SqlKind.WITHIN_GROUP))) {
+              return qualify(call); // these parts of an aggregate see rows, not groups
+            }
             return call.isA(SqlKind.QUERY) ? call : super.visit(call);
           }
 

@@ -196,8 +196,9 @@ final class Validator extends SqlValidatorImpl {
 
   @Override
   protected void validateHavingClause(SqlSelect select) {
-    if (select.getHaving() != null && select.getGroup() != null) {
-      select.setHaving(names(select).having(select.getHaving(), select.getGroup()));
+    if (select.getHaving() != null) {
+      SqlNodeList groups = Objects.requireNonNullElse(select.getGroup(), SqlNodeList.EMPTY);
+      select.setHaving(names(select).having(select.getHaving(), groups));
     }
     super.validateHavingClause(select);
   }

@@ -77,6 +77,8 @@ class DialectTest {
         "SELECT 0 IN (SELECT NULLIF(c, 1) FROM u) IS TRUE, 0 IN (SELECT NULLIF(c, 7) FROM u)"
             + " IS NOT FALSE, 3 IN (SELECT NULLIF(c, 2) FROM u) IS NOT FALSE",
         "SELECT ((a IN (SELECT NULLIF(c, 1) FROM u)) = (b > 9)) IS TRUE FROM t ORDER BY a",
+        "SELECT b AS a FROM t GROUP BY b HAVING COUNT(*) FILTER (WHERE a = 2) > 0",
+        "SELECT SUM(b) AS a FROM t HAVING COUNT(*) FILTER (WHERE a = 2) > 0",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",
