@@ -303,10 +303,18 @@ public final class Tracking {
 
   // ---- limits
 
+  private boolean isTableFull() {
+    return table.keys() > keysMax || table.bytes() > tableBytesMax;
+  }
+
   private void evict(int most) {
-    for (int i = 0; i < most && (table.keys() > keysMax || table.bytes() > tableBytesMax); i++) {
-      table.evict(this::untrack);
-      evictedKeys.incrementAndGet();
+    for (int i = 0; i < most && isTableFull(); i++) {
+      synchronized (table) { // or two threads would evict a key each for the same excess
+        if (isTableFull()) {
+          evictedKeys.incrementAndGet();
+          table.evict(this::untrack);
+        }
+      }
     }
   }
 
