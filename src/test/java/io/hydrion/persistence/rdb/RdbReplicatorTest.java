@@ -72,7 +72,7 @@ class RdbReplicatorTest {
                   e -> text(((ZSetEntry) e).getElement()) + " " + ((ZSetEntry) e).getScore());
       case RdbType.HASH, RdbType.HASH_METADATA ->
           "hash" + sorted(((Map<?, ?>) value).entrySet(), RdbReplicatorTest::field);
-      case RdbType.STREAM_LISTPACKS_2 ->
+      case RdbType.STREAM_LISTPACKS_2, RdbType.STREAM_LISTPACKS_3 ->
           stream((com.moilioncircle.redis.replicator.rdb.datatype.Stream) value);
       default -> "unknown type " + pair.getValueRdbType();
     };
