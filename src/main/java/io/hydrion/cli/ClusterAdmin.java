@@ -128,21 +128,36 @@ public final class ClusterAdmin extends Tool {
       } else {
         node.call("CLUSTER", "RECOVER");
       }
-      for (int i = 0; i < SETTLE_POLLS && !isSettled(fields(node.call("CLUSTER", "INFO"))); i++) {
+      for (int i = 0; i < SETTLE_POLLS && !isSettled(node); i++) {
         LockSupport.parkNanos(POLL_NANOS);
       }
     }
     return status();
   }
 
-  /** Whether the leader's report, which comes once a second, fits the state of the slots. */
-  private boolean isSettled(Map<String, String> info) {
+  /**
+   * Whether the leader's report, which comes once a second, fits the state of the slots, and their
+   * owners have their leases.
+   */
+  private boolean isSettled(RespConnection node) throws IOException {
+    Map<String, String> info = fields(node.call("CLUSTER", "INFO"));
     boolean namesDownSlots = info.values().stream().anyMatch(text -> text.contains("are down"));
     return "0".equals(info.get("cluster_slots_fail"))
         ? "ok".equals(info.get("cluster_state"))
             && !namesDownSlots
             && !info.getOrDefault("cluster_leader", "").isEmpty()
+            && members(node).stream()
+                .filter(member -> !member.slots().isEmpty())
+                .noneMatch(
+                    owner -> details(owner, Map.of()) instanceof Details own && !isUp(own.info))
         : namesDownSlots && !forgets;
+  }
+
+  private List<Member> members(RespConnection node) throws IOException {
+    return node.call("CLUSTER", "NODES")
+        .lines()
+        .map(line -> Member.parse(line, host, false))
+        .toList();
   }
 
   private int reimport(Path from) {
@@ -178,11 +193,7 @@ public final class ClusterAdmin extends Tool {
         new RespConnection(host, port, tls.context(), password, TIMEOUT_MILLIS)) {
       info = fields(any.call("CLUSTER", "INFO"));
       problems = problems(any, info);
-      nodes =
-          any.call("CLUSTER", "NODES")
-              .lines()
-              .map(line -> Member.parse(line, host, false))
-              .toList();
+      nodes = members(any);
     }
     Map<String, Member> byId = new HashMap<>();
     Map<String, @Nullable Details> details = new HashMap<>();
