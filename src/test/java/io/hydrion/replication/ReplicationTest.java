@@ -54,6 +54,10 @@ public class ReplicationTest {
    */
   private static final List<String> NOT_ALIKE = List.of("FAIL", "0x10");
 
+  /** These create consumers. Redis 7.0 cannot load a snapshot that has any (decision 177). */
+  private static final List<String> CONSUMING =
+      List.of("XREADGROUP", "CREATECONSUMER", "XCLAIM", "XAUTOCLAIM");
+
   @TempDir Path directory;
 
   private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
@@ -100,10 +104,15 @@ public class ReplicationTest {
   }
 
   private void change(RawSocket client, int commands) throws IOException {
+    change(client, commands, List.of());
+  }
+
+  private void change(RawSocket client, int commands, List<String> leftOut) throws IOException {
     RandomCommands known = new RandomCommands(random.split(), true);
     for (int i = 0; i < commands; i++) {
       String[] words = random.nextBoolean() ? known.next() : known.of(ReplayedLogTest.FORMS);
-      if (Collections.disjoint(List.of(words), NOT_ALIKE)) {
+      if (Collections.disjoint(List.of(words), NOT_ALIKE)
+          && Collections.disjoint(List.of(words), leftOut)) {
         assertThat(client.call(random.nextInt(10) == 0 ? inScript(words) : words))
             .isNotEqualTo(RawSocket.CLOSED);
       }
@@ -168,7 +177,10 @@ public class ReplicationTest {
     String type = server.call("TYPE", key);
     String value =
         type.startsWith("+zset") ? scores(server, key) : server.call("DEBUG", "DIGEST-VALUE", key);
-    return value + server.call("PEXPIRETIME", key) + type;
+    // Our latest expiry is one less than Redis's.
+    String expiry =
+        server.call("PEXPIRETIME", key).replace("" + Long.MAX_VALUE, "" + (Long.MAX_VALUE - 1));
+    return value + expiry + type;
   }
 
   private static String scores(RawSocket server, String key) throws IOException {
@@ -215,9 +227,10 @@ public class ReplicationTest {
     try (RawSocket primary = new RawSocket(primaryPort);
         RawSocket replica = new RawSocket(replicaPort);
         RawSocket client = new RawSocket(primaryPort)) {
-      change(client, COMMANDS);
+      List<String> leftOut = hasOtherDigests && primaryMake.equals(OWN) ? CONSUMING : List.of();
+      change(client, COMMANDS, leftOut);
       follow(replica, primaryPort);
-      change(client, COMMANDS);
+      change(client, COMMANDS, leftOut);
       awaitLink(replica);
       awaitSame(primary, replica);
       for (int i = 0; i < TestEffort.times(1); i++) {

@@ -109,6 +109,9 @@ class RdbRedisTest {
   private void groups(RealRedis redis, String key) throws IOException {
     for (String group : List.of("g1", "g2")) {
       redis.call("XGROUP", "CREATE", key, group, "0");
+      if (String.join("", redis.call("INFO", "server")).contains("redis_version:7.0.")) {
+        continue; // it cannot load our files with consumers (decision 177)
+      }
       for (String consumer : List.of("alice", "bob")) {
         String count = Integer.toString(1 + random.nextInt(30));
         redis.call("XREADGROUP", "GROUP", group, consumer, "COUNT", count, "STREAMS", key, ">");
@@ -151,13 +154,7 @@ class RdbRedisTest {
           about.addAll(redis.call("OBJECT", "ENCODING", key));
         }
         if (type.equals("stream")) {
-          List<String> info =
-              new ArrayList<>(redis.call("XINFO", "STREAM", key, "FULL", "COUNT", "0"));
-          for (int i = 0; i < info.size(); i++) { // older versions do not know it
-            if (info.get(i).equals("active-time")) {
-              info.set(i + 1, "");
-            }
-          }
+          List<String> info = redis.call("XINFO", "STREAM", key, "FULL", "COUNT", "0");
           about.addAll(info.subList(info.indexOf("last-generated-id"), info.size()));
         }
         content.put(database + ":" + key, about);
