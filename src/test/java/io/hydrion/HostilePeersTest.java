@@ -642,7 +642,13 @@ class HostilePeersTest {
     }
     String text = "AUTH secret\r\n" + Bytes.string(command.toBytes());
     attack(port, 3, send(text));
-    await().until(() -> info("evicted_clients") + info("total_error_replies") >= 3);
+    await()
+        .pollInterval(Duration.ofMillis(1))
+        .until(
+            () -> {
+              fill(5); // a bystander is served meanwhile
+              return info("evicted_clients") + info("total_error_replies") >= 3;
+            });
     fill(50);
   }
 

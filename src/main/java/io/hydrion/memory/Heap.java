@@ -111,6 +111,11 @@ public final class Heap {
     return Math.max(0, used + bytes - Math.min(capacity(), OldGeneration.capacity()));
   }
 
+  /** Whether a quarter of the margin is in use: the rest is for ordinary commands. */
+  public static boolean isShort() {
+    return !fits(-reserve() / 2);
+  }
+
   /** Whether half of the margin is in use, too: whatever keeps allocating has to stop. */
   public static boolean isExhausted() {
     return !hasReserveFor(0);
@@ -158,6 +163,14 @@ public final class Heap {
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
   public static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
     return tryAllocate(length, usesReserve, () -> new byte[length]);
+  }
+
+  /**
+   * A short array from three quarters of the margin, or null. It keeps a small request alive after
+   * somebody else has {@linkplain #isExhausted exhausted} the heap.
+   */
+  public static byte @Nullable [] tryBytesAsLastResort(int length) {
+    return length < REGION / 2 ? admit(length, reserve() * 3 / 2, () -> new byte[length]) : null;
   }
 
   /**

@@ -214,7 +214,8 @@ public final class ClientMemory {
       update(session);
       closeIfHeapIsExhausted();
       // What closed clients have kept is freed only by their event loops.
-      if (keepsMuch(session) && Heap.isExhausted()) {
+      boolean isHoarding = session.namesBytes() > budget.transientMax() / 4 && Heap.isShort();
+      if (isHoarding || (keepsMuch(session) && Heap.isExhausted())) {
         evict(session);
       }
     }

@@ -214,6 +214,9 @@ final class QueryBuffer {
     if (larger == null) {
       larger = mayWait || Heap.hasReserveNowFor(size) ? allocate(size, mayEvict) : null;
     }
+    if (larger == null && session.decoder().declaredLength() < LargeRequests.MEDIUM_BYTES) {
+      larger = Heap.tryBytesAsLastResort(size);
+    }
     if (larger == null || larger.length < needed) {
       LOG.warn("Closing client {}: no room for its query buffer", session.address());
       session.cutOff();
