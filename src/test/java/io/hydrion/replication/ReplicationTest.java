@@ -103,8 +103,9 @@ public class ReplicationTest {
     return port;
   }
 
+  /** Random changes, after which each of the servers can still get a full sync. */
   private void change(RawSocket client, int commands) throws IOException {
-    change(client, commands, List.of());
+    change(client, commands, hasOtherDigests ? CONSUMING : List.of());
   }
 
   private void change(RawSocket client, int commands, List<String> leftOut) throws IOException {
@@ -234,9 +235,9 @@ public class ReplicationTest {
       awaitLink(replica);
       awaitSame(primary, replica);
       for (int i = 0; i < TestEffort.times(1); i++) {
-        change(client, COMMANDS / 4);
+        change(client, COMMANDS / 4, List.of());
         assertThat(primary.call("CLIENT", "KILL", "TYPE", "replica")).isEqualTo(":1\r\n");
-        change(client, COMMANDS / 4);
+        change(client, COMMANDS / 4, List.of());
         soon().until(() -> info(primary, "connected_slaves").equals("1"));
         awaitLink(replica);
       }

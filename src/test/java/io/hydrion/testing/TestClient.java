@@ -77,6 +77,7 @@ public final class TestClient implements ClientOutput {
   }
 
   private List<@Nullable Object> run(byte[] bytes) {
+    assertThat(session.isBlocked()).as("a command before the last one's reply").isFalse();
     RespWriter out = worker.out();
     out.clear();
     int consumed = engine.backend().dispatcher().process(session, worker, bytes, 0, bytes.length);

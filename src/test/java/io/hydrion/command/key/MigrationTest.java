@@ -370,10 +370,12 @@ class MigrationTest {
     other.call("CLIENT", "PAUSE", "1000000", "WRITE");
     answers.countDown();
     other.call("REPLICAOF", "127.0.0.1", "1");
+    assertThat(other.awaitReply()).isEqualTo("OK");
     other.call("CLIENT", "UNPAUSE");
     assertThat(String.valueOf(client.awaitReply())).contains("READONLY");
     assertThat(other.call("EXISTS", "k")).isEqualTo(1L);
     other.call("REPLICAOF", "NO", "ONE");
+    assertThat(other.awaitReply()).isEqualTo("OK");
   }
 
   private static String[] migrateWords() {
