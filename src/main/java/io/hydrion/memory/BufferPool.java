@@ -46,7 +46,18 @@ public final class BufferPool {
   /** An array of at least this length, with undefined content; null when there is no room. */
   public static byte @Nullable [] tryTake(int length) {
     byte[] array = reuse(length);
+    if (array == null && length > SlabAllocator.SMALL_MAX) {
+      dropSuperseded(length);
+    }
     return array != null ? array : tryAllocate(rounded(length));
+  }
+
+  /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
+  private static synchronized void dropSuperseded(int length) {
+    Integer shorter = IDLE.lowerKey(length);
+    if (shorter != null && shorter > length / 2) {
+      byte[] unused = poll(shorter);
+    }
   }
 
   /**

@@ -3,6 +3,7 @@ package io.hydrion.memory;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -29,6 +30,10 @@ public final class SlabAllocator {
    * the collector. Sparse slabs are evacuated: nothing is allocated in them while the owners of
    * their spans move out.
    *
+   * Large values of mixed sizes seldom fit the slabs that others have left. Each slab that is
+   * dropped for that adds to the slack: memory that may be spent on slabs that are longer than their
+   * spans, and on more empty ones. The slack fades when no more slabs are dropped.
+   *
    * The first touch of fresh memory can cost milliseconds per MiB, so a growing allocator gets its
    * next slab in the background.
    */
@@ -53,6 +58,11 @@ public final class SlabAllocator {
   /** An empty slab survives this many calls of {@link #trim}. */
   private static final int IDLE_TICKS_MAX = 20;
 
+  /** The slack grows up to this many times the span that found no slab. */
+  private static final int SLACK_SPANS_MAX = 4;
+
+  private static final long SLACK_MAX = Heap.capacity() / 32;
+
   /** Where slabs come from. */
   @FunctionalInterface
   public interface Source {
@@ -72,6 +82,10 @@ public final class SlabAllocator {
     final Span first;
 
     int usedBytes;
+
+    /** How much longer it is than its only span had to be. */
+    int paddingBytes;
+
     int idleTicks;
 
     /** See {@link Span#needsToLoad}. */
@@ -103,6 +117,12 @@ public final class SlabAllocator {
   private int streakLength;
   private int streak;
   private long nextId;
+  private long slackBytes;
+
+  /** Bytes of the spans above {@link #SMALL_MAX} that share slabs. */
+  private long largeBytes;
+
+  private long paddingBytes;
   private long spanBytes;
   private volatile long reservedBytes;
   private volatile long activeBytes;
@@ -270,8 +290,12 @@ public final class SlabAllocator {
       return cut(found, length);
     }
     // Empty slabs would pile up under a value that keeps growing.
-    while (reservedBytes - activeBytes > activeBytes / 8) {
-      drop(empty.iterator().next());
+    long kept = Math.clamp(slackBytes / 2, activeBytes / 8, activeBytes / 2);
+    while (reservedBytes - activeBytes > kept) {
+      Slab shortest = Collections.min(empty, Comparator.comparingInt(slab -> slab.array.length));
+      long most = Math.min((long) SLACK_SPANS_MAX * length, SLACK_MAX);
+      slackBytes += Math.clamp(most - slackBytes, 0, shortest.array.length);
+      drop(shortest);
     }
     return null;
   }
@@ -293,7 +317,10 @@ public final class SlabAllocator {
   /** The shortest empty slab that suits a span, whatever it was made for. */
   private @Nullable Span takeEmpty(int length) {
     boolean isDedicated = length > SHARED_MAX;
-    long most = isDedicated ? (long) length + length / 8 : Math.min(slabMax(), reservedBytes / 8);
+    long most =
+        isDedicated
+            ? length + Math.max(length / 8, slackBytes - paddingBytes)
+            : Math.min(slabMax(), reservedBytes / 8);
     Slab best = null;
     for (Slab slab : empty) {
       int size = slab.array.length;
@@ -307,6 +334,8 @@ public final class SlabAllocator {
     }
     free.remove(best.first);
     best.isDedicated = isDedicated;
+    best.paddingBytes = isDedicated ? Math.max(0, best.array.length - length - length / 8) : 0;
+    paddingBytes += best.paddingBytes;
     return best.first;
   }
 
@@ -329,8 +358,13 @@ public final class SlabAllocator {
     }
     slab.usedBytes += span.length;
     spanBytes += span.length;
+    largeBytes += isLargeAndShared(span) ? span.length : 0;
     span.references = 1;
     return span;
+  }
+
+  private static boolean isLargeAndShared(Span span) {
+    return span.length > SMALL_MAX && !span.slab.isDedicated;
   }
 
   private static void link(Span left, @Nullable Span right) {
@@ -372,6 +406,7 @@ public final class SlabAllocator {
     Slab slab = span.slab;
     slab.usedBytes -= span.length;
     spanBytes -= span.length;
+    largeBytes -= isLargeAndShared(span) ? span.length : 0;
     Span merged = coalesce(span);
     if (slab.usedBytes == 0) {
       if (slab.isEvacuating) {
@@ -381,6 +416,8 @@ public final class SlabAllocator {
       if (slab.loadBytes > 0) {
         setLoadBytes(slab, 0);
       }
+      paddingBytes -= slab.paddingBytes;
+      slab.paddingBytes = 0;
       slab.idleTicks = 0;
       empty.add(slab);
       activeBytes -= slab.array.length;
@@ -475,6 +512,7 @@ public final class SlabAllocator {
     }
     synchronized (this) {
       isStarved = false;
+      slackBytes -= slackBytes / 128;
       for (Slab slab : List.copyOf(empty)) {
         if (++slab.idleTicks > IDLE_TICKS_MAX) {
           drop(slab);
@@ -506,7 +544,12 @@ public final class SlabAllocator {
    */
   public synchronized boolean beginEvacuation(Fragmentation.Effort effort) {
     long waste = activeBytes - spanBytes;
-    if (!fragmentation.isWorthAPass(effort, waste, activeBytes / 40 + slabBytes(0))) {
+    long tolerated = activeBytes / 40 + slabBytes(0);
+    if (effort == Fragmentation.Effort.NORMAL && streak < STREAK_MIN) {
+      // Large spans of mixed lengths leave holes again as fast as they are moved together.
+      tolerated += Math.min(largeBytes / 6, SLACK_MAX);
+    }
+    if (!fragmentation.isWorthAPass(effort, waste, tolerated)) {
       return false;
     }
     List<Slab> sparse = new ArrayList<>();

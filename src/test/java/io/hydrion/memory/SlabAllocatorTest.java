@@ -21,6 +21,7 @@ class SlabAllocatorTest {
 
   private long heapLeft = Long.MAX_VALUE;
   private int arrays;
+  private long movedBytes;
   private final Deque<Runnable> tasks = new ArrayDeque<>();
   private final SlabAllocator slabs =
       new SlabAllocator(
@@ -137,7 +138,7 @@ class SlabAllocatorTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"1, 8, 20", "8, 14, 50"})
+  @CsvSource({"1, 8, 20", "8, 14, 20", "1, 20, 20"})
   void largeValuesOfMixedSizes_mostlyReuseSlabs(int leastMb, int mostMb, int newPercentMax) {
     slabs.prepareOn(tasks::add);
     SplittableRandom random = new SplittableRandom(1);
@@ -145,6 +146,13 @@ class SlabAllocatorTest {
     IntSupplier sizes = () -> random.nextInt(leastMb * MB, mostMb * MB);
     churn(cache, 400, sizes);
     assertThat(churn(cache, 1000, sizes)).isLessThan(10L * MB * newPercentMax);
+  }
+
+  @Test
+  void largeValuesOfMixedSizes_areSeldomMoved() {
+    SplittableRandom random = new SplittableRandom(1);
+    churn(new ArrayList<>(), 1000, () -> random.nextInt(MB, 8 * MB));
+    assertThat(movedBytes).isLessThan(500L * MB);
   }
 
   @Test
@@ -190,6 +198,7 @@ class SlabAllocatorTest {
   }
 
   private Span move(Span span) {
+    movedBytes += span.length();
     Span moved = allocate(span.length());
     span.release();
     return moved;
