@@ -598,6 +598,30 @@ class FullCacheTest {
         () -> Bytes.of("TABLE." + words[0]), Arrays.copyOfRange(words, 1, words.length));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"list", "table"})
+  void largeValuesThatASlowSnapshotStillNeeds_leaveTheCacheFull(String type) throws IOException {
+    start(true, "--maxmemory 140mb --maxmemory-policy allkeys-lru --rdbcompression no");
+    String[] elements = new String[2000];
+    Arrays.setAll(elements, i -> i + "x".repeat(1000));
+    String csv = "s\n" + String.join("\n", elements);
+    for (int i = 0; i < 160; i++) {
+      if (i == 80) {
+        write(1000, 1); // the walker pauses at small keys
+        client.configSet("rdb-key-save-delay", "60000000");
+        client.bgsave();
+      }
+      Object stored =
+          type.equals("list") ? client.rpush("k" + i, elements) : table("LOAD", "k" + i, csv);
+      assertThat(stored).isEqualTo(2000L);
+    }
+    assertThat(info("used_memory_dataset")).isGreaterThan(126L * MB);
+    assertThat(info("rdb_bgsave_in_progress")).isOne();
+    client.configSet("rdb-key-save-delay", "0");
+    await().atMost(TIMEOUT).until(() -> info("rdb_bgsave_in_progress") == 0);
+    assertThat(client.info()).contains("rdb_last_bgsave_status:ok");
+  }
+
   @Test
   void tableThatDecodesToMoreThanTheHeap_isOptimizedAndDeletedFrom() throws IOException {
     start(true, "");

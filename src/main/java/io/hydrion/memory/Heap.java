@@ -72,6 +72,11 @@ public final class Heap {
     return max - Math.min(max / MARGIN_PARTS, MARGIN_MAX);
   }
 
+  /** About how much the servers leave of the capacity; it never waits for a collection. */
+  public static long spareBytes() {
+    return Math.max(0, capacity() - unaccountedMax() - heldBytes());
+  }
+
   /** Whether this many more bytes fit, with a margin for everything else. */
   public static boolean hasRoomFor(long bytes) {
     return (bytes >= 0 && bytes < SMALL) || fits(bytes - credit(bytes));

@@ -38,6 +38,11 @@ public final class BeforeImage {
             + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
+  /** What an image of a large collection or object keeps alive if its key is deleted, in bytes. */
+  public static long sharedBytes(Partition partition, Entry of) {
+    return of.isObject() ? partition.object(of).bytes() : partition.arenaOf(of).reservedBytes();
+  }
+
   private static long captureBytes(Partition partition, Entry entry) {
     return entry.isObject() ? partition.object(entry).captureBytes() : 0;
   }

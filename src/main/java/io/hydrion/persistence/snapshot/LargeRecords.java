@@ -1,5 +1,6 @@
 package io.hydrion.persistence.snapshot;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.BeforeImage;
@@ -7,8 +8,10 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
+import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -57,6 +60,11 @@ final class LargeRecords {
   private final Entry lookup = new Entry();
   private final List<DeferredKey> left = new ArrayList<>();
   private final AtomicLong stringCopiesLeft;
+
+  /** How much of a cache's collections and tables the images may still keep alive. */
+  private final AtomicLong sharedBytesLeft = new AtomicLong(Math.max(1, Heap.spareBytes() / 2));
+
+  private final Stores stores;
   private boolean isLast;
 
   /** The name of the skipped record that the walker has returned to. */
@@ -78,6 +86,7 @@ final class LargeRecords {
     this.snapshot = snapshot;
     this.number = number;
     stringCopiesLeft = new AtomicLong(Math.max(STRING_COPIES_MAX, keyspace.memory() / 16));
+    stores = keyspace.stores();
     imaging = keyspace.imaging();
     mayImage = imaging.compareAndSet(false, true);
     out = new RdbOutput(compresses, SnapshotQueue.PIECE_MAX, this::drain);
@@ -120,9 +129,7 @@ final class LargeRecords {
   }
 
   private @Nullable BeforeImage imageOf(int database, Partition partition, Entry of) {
-    long copiedAtOnce =
-        of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
-    if (!mayImage || (!snapshot.isWalker() && copiedAtOnce > 0 && !mayCopy(copiedAtOnce))) {
+    if (!mayImage || (!snapshot.isWalker() && !mayKeep(database, partition, of))) {
       return null;
     }
     return snapshot.isWalker()
@@ -130,9 +137,15 @@ final class LargeRecords {
         : BeforeImage.of(database, partition, of);
   }
 
-  /** A cache of large strings may replace all of them during a snapshot, and must not double. */
-  private boolean mayCopy(long bytes) {
-    return stringCopiesLeft.getAndAdd(-bytes) > 0;
+  /** A cache may replace all of its values during a snapshot, and must not double. */
+  private boolean mayKeep(int database, Partition partition, Entry of) {
+    long copiedAtOnce =
+        of.isObject() ? partition.object(of).captureBytes() : of.isString() ? of.valueLength() : 0;
+    if (copiedAtOnce > 0) {
+      return stringCopiesLeft.getAndAdd(-copiedAtOnce) > 0;
+    }
+    return stores.policy(database).scope() == EvictionPolicy.Scope.NONE
+        || sharedBytesLeft.getAndAdd(-BeforeImage.sharedBytes(partition, of)) > 0;
   }
 
   /** Copies the images taken since the last call. */
