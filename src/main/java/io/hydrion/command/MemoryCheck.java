@@ -71,6 +71,16 @@ public final class MemoryCheck {
   }
 
   /**
+   * Checks for room before a command adds to the values that are Java objects. Nobody checks small
+   * ones, and the keys that are evicted for them leave their room in the slabs at first.
+   */
+  public static void forSmallObjects(Request request) {
+    if (!request.isReplaying() && !request.session().isPrimary() && Heap.isShort()) {
+      throw StoreFullException.beforeChanges(0);
+    }
+  }
+
+  /**
    * Refuses a command that is about to {@link Request#await} while others that do hold half of the
    * heap that the keys leave.
    */

@@ -58,6 +58,7 @@ final class SketchAccess {
           require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
           MemoryCheck.forStore(request, bytes + more);
           MemoryCheck.forValue(request, more);
+          MemoryCheck.forSmallObjects(request);
         });
   }
 

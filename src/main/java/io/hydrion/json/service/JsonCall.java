@@ -3,6 +3,7 @@ package io.hydrion.json.service;
 import static io.hydrion.commandspec.CommandFlags.*;
 
 import io.hydrion.command.MemoryCheck;
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -95,6 +96,9 @@ final class JsonCall {
 
   static CommandHandler handler(Consumer<JsonCall> command) {
     return (request, out) -> {
+      if (request.command().has(CommandFlags.DENYOOM)) {
+        MemoryCheck.forSmallObjects(request);
+      }
       try {
         command.accept(new JsonCall(request, out));
       } catch (JsonException e) {
