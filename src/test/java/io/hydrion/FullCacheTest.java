@@ -98,6 +98,7 @@ class FullCacheTest {
             .start();
     await()
         .atMost(TIMEOUT)
+        .failFast("the server has exited", () -> !process.isAlive())
         .untilAsserted(() -> assertThat(out).content().contains("Ready to accept"));
     client = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis());
   }
@@ -620,6 +621,36 @@ class FullCacheTest {
     client.configSet("rdb-key-save-delay", "0");
     await().atMost(TIMEOUT).until(() -> info("rdb_bgsave_in_progress") == 0);
     assertThat(client.info()).contains("rdb_last_bgsave_status:ok");
+  }
+
+  /** The log's deletions leave holes faster than the background closes them. */
+  @ParameterizedTest
+  @CsvSource({
+    "aof, string, 2000, 30",
+    "wal, string, 30000, 1",
+    "aof, filter, 2000, 30",
+    "wal, stream, 550, 150"
+  })
+  void logOfACacheWhoseValuesHaveGrown_isReplayedInTheSameHeap(
+      String format, String type, int kilobytes, int count) throws Exception {
+    String options =
+        LOGGED + " --maxmemory 100% --maxmemory-policy allkeys-random --log-format " + format;
+    start(true, options);
+    write(180 * MB, 4000);
+    for (int i = 0; i < count; i++) {
+      String value = "x".repeat(kilobytes * 1000);
+      Object unused =
+          switch (type) {
+            case "string" -> client.set("large" + i, value);
+            case "stream" ->
+                client.xadd("large" + i / 4, StreamEntryID.NEW_ENTRY, Map.of("f", value));
+            default ->
+                client.sendCommand(() -> Bytes.of("CF.RESERVE"), "large" + i, "" + value.length());
+          };
+    }
+    client.set("last", "write");
+    restart(options + " --maxmemory-policy noeviction");
+    assertThat(client.get("last")).isEqualTo("write");
   }
 
   @Test

@@ -519,16 +519,41 @@ public final class CommandExecutor {
     if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
       return;
     }
+    if (reclaim instanceof DirectReclaim direct) {
+      direct.keepUpWithReplay(worker);
+    }
+    long room = 0;
+    for (int failures = 0; ; failures++) {
+      long lacking = tryReplay(worker, request, failures < REPEATS_MAX);
+      if (lacking == 0) {
+        return;
+      }
+      room = Math.max(2 * room, lacking);
+      boolean unused = makeRoomOnHeap(worker, room) || makeRoomOnHeap(worker, lacking);
+    }
+  }
+
+  /** Returns 0 when the command has run, else how many bytes it has found no room for. */
+  private long tryReplay(Worker worker, Request request, boolean mayRepeat) throws IOException {
+    long changes = worker.stats().dirty;
     worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
       if (stores.isUsed()) {
         worker.storeRules().begin(request);
+      }
+      if (mayRepeat && slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
+        request.requireHeadroom();
       }
       handlers[request.command().id()].handle(request, worker.out());
       if (stores.isUsed()) {
         worker.storeRules().finish(request);
         worker.storeRules().demote(request);
       }
+    } catch (StoreFullException e) {
+      if (!mayRepeat || !isRepeatable(request, e, changes)) {
+        throw e;
+      }
+      return e.bytes() + 2 * request.db().draftedBytes() + SlabAllocator.SMALL_MAX;
     } catch (TierException e) {
       throw new IOException(e.getMessage(), e);
     } catch (CommandError e) {
@@ -538,6 +563,19 @@ public final class CommandExecutor {
       worker.locks().release();
       worker.changes().clear();
     }
+    return 0;
+  }
+
+  /**
+   * Whether a command that found no room has changed nothing. A large allocation is its first
+   * change, and a draft precedes that. A small one may follow uncounted others.
+   *
+   * @param changes the worker's count of changes before the command
+   */
+  private static boolean isRepeatable(Request request, StoreFullException failure, long changes) {
+    return (failure.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
+        && request.worker().stats().dirty == changes
+        && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY);
   }
 
   /**
@@ -730,18 +768,9 @@ public final class CommandExecutor {
       }
     } catch (StoreFullException e) {
       effects.dropUnfinished();
-      // A large allocation is a command's first change, and a draft precedes it. A small one may
-      // follow uncounted others.
-      long drafted = request.db().draftedBytes();
-      boolean isUntouched =
-          (e.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
-              && request.worker().stats().dirty == changes
-              && out.drained() == drained;
-      if (mayRepeat
-          && isUntouched
-          && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY)) {
+      if (mayRepeat && isRepeatable(request, e, changes) && out.drained() == drained) {
         out.truncate(length);
-        request.worker().lackingBytes = e.bytes() + 2 * drafted;
+        request.worker().lackingBytes = e.bytes() + 2 * request.db().draftedBytes();
         return Handling.NO_MEMORY;
       }
       if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {

@@ -17,6 +17,12 @@ public interface DirectReclaim {
    */
   void makeRoomNested(Worker worker, Request request, long bytes);
 
+  /**
+   * Gives back what the replay of a log has freed, before its next command. It runs far faster than
+   * the commands first did, and would outrun the background. For one thread at a time.
+   */
+  void keepUpWithReplay(Worker worker);
+
   /** Makes a thread that has written this many bytes help, if that is needed; between commands. */
   void assist(Worker worker, int bytes);
 }

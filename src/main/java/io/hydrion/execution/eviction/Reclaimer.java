@@ -88,6 +88,9 @@ public final class Reclaimer implements DirectReclaim {
 
   private volatile Defragmenter.Counts countsAtReset;
 
+  /** The fewest unused bytes in the slabs since the replaying thread has compacted them. */
+  private long replayWaste;
+
   // These belong to the timers' thread.
   private long ticks;
   private long nextWarningTick;
@@ -244,6 +247,29 @@ public final class Reclaimer implements DirectReclaim {
     if (needsAssistance()) {
       runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
     }
+  }
+
+  @Override
+  public void keepUpWithReplay(Worker worker) {
+    if (slabs.reservedBytes() + slabs.objectBytes() < budget.capacity() / 2) {
+      return;
+    }
+    if (isOutOfSlabs()) {
+      boolean unused = makeRoom(worker, null, LARGE_BYTES, 0);
+    }
+    long waste = wasteBytes();
+    replayWaste = Math.min(replayWaste, waste);
+    if (waste > replayWaste + budget.capacity() / 32) {
+      worker.forgetValues();
+      defragmenter.request(Effort.RETRY);
+      runSteps(DIRECT_STEPS_MAX);
+      slabs.releaseEmpty();
+      replayWaste = wasteBytes();
+    }
+  }
+
+  private long wasteBytes() {
+    return slabs.reservedBytes() + slabs.objectBytes() - context.keyspace().memory();
   }
 
   private void runSteps(int most) {

@@ -3,11 +3,13 @@ package io.hydrion.persistence.aof;
 import static io.hydrion.persistence.log.ReadBuffers.READ;
 import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
 
+import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a file of commands from front to back, a record at a time: one command, or all between
@@ -75,6 +77,7 @@ final class AofReader {
   private long valid;
   private End end = End.CLEAN;
   private boolean isOver;
+  private @Nullable LogSink sink;
   private long lastTimestamp;
   private long until = Long.MAX_VALUE;
   private boolean sawOnlyZeros = true;
@@ -88,6 +91,11 @@ final class AofReader {
     this.in = in;
     skip(offset);
     valid = offset;
+  }
+
+  /** Sets who makes room on the heap for a large record. */
+  void askForRoom(LogSink value) {
+    sink = value;
   }
 
   private void skip(long bytes) throws IOException {
@@ -409,7 +417,7 @@ final class AofReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base), sink);
       }
       long most = Math.min(buffer.length, (long) from + n + READ);
       int read = in.read(buffer, limit, (int) most - limit);

@@ -103,6 +103,12 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   }
 
   @Override
+  public void makeRoom(long bytes) throws IOException {
+    flush(); // these may be the evictions that once made room for it
+    boolean unused = executor.makeRoomOnHeap(worker, bytes);
+  }
+
+  @Override
   public void progress(long read, long total) {
     loading.progress(read, total);
   }

@@ -3,10 +3,12 @@ package io.hydrion.persistence.wal;
 import static io.hydrion.persistence.log.ReadBuffers.READ;
 import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
 
+import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a segment from front to back, a record at a time.
@@ -40,6 +42,7 @@ public final class WalReader {
   private boolean isAtEnd;
   private boolean hasHead;
   private boolean isOver;
+  private @Nullable LogSink sink;
   private boolean isMark;
   private int recordAt;
   private int recordEnd;
@@ -51,6 +54,11 @@ public final class WalReader {
   public WalReader(Disk.Input in, long first) {
     this.in = in;
     this.first = first;
+  }
+
+  /** Sets who makes room on the heap for a large record. */
+  void askForRoom(LogSink value) {
+    sink = value;
   }
 
   /** What is appended after a sync, as the payload of a record. */
@@ -240,7 +248,7 @@ public final class WalReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base), sink);
       }
       long most = Math.min(buffer.length, (long) from + n + READ);
       int read = in.read(buffer, limit, (int) most - limit);
