@@ -17,6 +17,23 @@ public record TableSnapshot(Schema schema, List<RowGroup> groups) {
     return rows;
   }
 
+  /** All rows but those with the given numbers, which must exist and be ascending. */
+  public TableSnapshot without(long[] numbers) {
+    List<RowGroup> left = new ArrayList<>();
+    int[] rows = new int[Math.min(numbers.length, RowGroup.ROWS)];
+    int at = 0;
+    for (RowGroup group : groups) {
+      int n = 0;
+      while (at < numbers.length && numbers[at] < group.firstRow() + group.size()) {
+        rows[n++] = (int) (numbers[at++] - group.firstRow());
+      }
+      if (n < group.live()) {
+        left.add(group.delete(rows, n));
+      }
+    }
+    return new TableSnapshot(schema, left);
+  }
+
   /** The rows with the given numbers, omitting any that do not exist or were deleted. */
   TableSnapshot only(LongArrayList numbers) {
     long[] sorted = numbers.toLongArray();

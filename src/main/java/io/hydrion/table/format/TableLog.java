@@ -6,6 +6,7 @@ import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.Table.Successor;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -282,13 +283,13 @@ public final class TableLog {
    * @param check called periodically; may throw to abort
    */
   public static List<byte[]> insertions(
-      Table table, long firstRow, MemoryTracker memory, Runnable check) {
+      TableSnapshot table, long firstRow, MemoryTracker memory, Runnable check) {
     Schema schema = table.schema();
     List<byte[]> parts = new ArrayList<>();
     MemoryTracker buffered = MemoryTracker.of(memory);
     Rows rows = new Rows(schema, buffered);
     Scratch scratch = new Scratch();
-    for (RowGroup group : table.snapshot().groups()) {
+    for (RowGroup group : table.groups()) {
       int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
       for (int from = skipped / Scratch.ROWS * Scratch.ROWS;
           from < group.size();

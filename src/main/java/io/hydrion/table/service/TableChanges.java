@@ -14,21 +14,18 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.cpu.TableUpdates;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
-import io.hydrion.table.expression.Expression;
-import io.hydrion.table.expression.ExpressionParser;
-import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.format.ByteSource;
 import io.hydrion.table.format.LoadOptions;
 import io.hydrion.table.format.TableFile;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.table.format.TableLog.Definition;
 import io.hydrion.table.format.TableLog.Part;
-import io.hydrion.table.plan.Plan;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -301,43 +298,8 @@ final class TableChanges {
     Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query);
   }
 
-  /**
-   * What to do with rows.
-   *
-   * @param condition which ones; null: all
-   * @param values expressions for columns by their names; null: the rows are deleted
-   */
-  private record Edit(@Nullable String condition, @Nullable Map<String, String> values)
-      implements Change {
-    @Override
-    public Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query) {
-      return () -> of(table.version(), query);
-    }
-
-    TableUpdates.Change of(Table table, Query query) {
-
-      Plan scan = new Plan.Scan("", table);
-      Map<String, Expression> expressions = null;
-      if (values != null) {
-        expressions = new LinkedHashMap<>();
-        for (Map.Entry<String, String> value : values.entrySet()) {
-          expressions.put(value.getKey(), expression(value.getValue(), scan));
-        }
-      }
-      return TableUpdates.preview(
-          table,
-          condition == null ? Expressions.TRUE : expression(condition, scan),
-          expressions,
-          query);
-    }
-
-    private static Expression expression(String text, Plan scan) {
-      return ExpressionParser.parse(text, scan::column);
-    }
-  }
-
-  /** The part that changes some rows. */
-  private record Changed(Part part, long rows) {}
+  /** The part that changes some rows, and perhaps a compact table to store instead. */
+  private record Changed(Part part, long rows, Optional<Built> remainder) {}
 
   void delete(Request request, RespWriter out) {
     if (request.argc() != 4 || !request.is(2, "where")) {
@@ -385,14 +347,18 @@ final class TableChanges {
           TableUpdates.Change rows = work.get();
           return new Changed(
               table.decode(TableLog.change(rows.deleted(), rows.inserted())),
-              rows.deleted().length);
+              rows.deleted().length,
+              remainder(table, rows, query));
         },
         (again, to, changed) -> {
           TableValue now = find(again);
           if (!now.hasOnlyGrownSince(table)) {
             change(again, change, mayCompact, query);
           } else {
-            if (changed.rows > 0) {
+            boolean isReplaced =
+                changed.remainder.isPresent()
+                    && replace(again, table, changed.remainder.get(), query);
+            if (!isReplaced && changed.rows > 0) {
               append(again, now, changed.part);
             }
             to.integer(changed.rows);
@@ -411,34 +377,61 @@ final class TableChanges {
         tables,
         request,
         query,
-        () ->
-            ifRoom(
-                () ->
-                    Built.of(
-                        Definition.of(old),
-                        TableLog.insertions(old, 0, query.memory(), query::check),
-                        query::check)),
+        () -> rewritten(old, old.snapshot(), query),
         (again, to, built) -> {
           TableValue now = find(again);
           if (built.isEmpty()) {
             relocateSparseGroup(again, now, query, then);
             return;
           }
-          if (now.hasOnlyGrownSince(table)
-              && now.version().nextRow() - old.nextRow() <= MOVED_ROWS_MAX) {
-            ifRoom(() -> withRowsSince(built.get(), now.version(), old.nextRow(), query))
-                .filter(all -> hasRoomToLog(again, all.loggedBytes()))
-                .ifPresent(all -> store(again, keyOf(again), all, true));
-            query.memory().releaseAll();
-          }
+          replace(again, table, built.get(), query);
           then.handle(again, to);
         });
+  }
+
+  /**
+   * What a deletion leaves of a table, if most rows are then deleted and there is room. Compacting
+   * afterwards could fail a command that has already had its effect.
+   */
+  private Optional<Built> remainder(TableValue table, TableUpdates.Change change, Query query) {
+    Table old = table.version();
+    long left = old.snapshot().rows() - change.deleted().length;
+    long held = old.snapshot().groups().stream().mapToLong(RowGroup::size).sum();
+    boolean pays =
+        change.deleted().length > 0 && change.inserted().size() == 0 && left > 0 && 2 * left < held;
+    return pays && table.bytes() / held * left <= tables.allowance() / 3
+        ? rewritten(old, old.snapshot().without(change.deleted()), query)
+        : Optional.empty();
+  }
+
+  private static Optional<Built> rewritten(Table old, TableSnapshot rows, Query query) {
+    return ifRoom(
+        () ->
+            Built.of(
+                Definition.of(old),
+                TableLog.insertions(rows, 0, query.memory(), query::check),
+                query::check));
+  }
+
+  /** Stores a rewritten table; false if too much has happened to the old one, or room is short. */
+  private static boolean replace(Request request, TableValue old, Built built, Query query) {
+    TableValue now = find(request);
+    long firstRow = old.version().nextRow();
+    if (!now.hasOnlyGrownSince(old) || now.version().nextRow() - firstRow > MOVED_ROWS_MAX) {
+      return false;
+    }
+    Optional<Built> whole =
+        ifRoom(() -> withRowsSince(built, now.version(), firstRow, query))
+            .filter(all -> hasRoomToLog(request, all.loggedBytes()));
+    query.memory().releaseAll();
+    whole.ifPresent(all -> store(request, keyOf(request), all, true));
+    return whole.isPresent();
   }
 
   private static Built withRowsSince(Built built, Table now, long firstRow, Query query) {
     TableValue all = built.table;
     List<byte[]> parts = new ArrayList<>(built.parts);
-    for (byte[] part : TableLog.insertions(now, firstRow, query.memory(), () -> {})) {
+    for (byte[] part : TableLog.insertions(now.snapshot(), firstRow, query.memory(), () -> {})) {
       all = all.with(all.decode(part));
       parts.add(part);
     }

@@ -96,6 +96,15 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator DATE_PART =
       function("DATE_PART", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
 
+  /** {@code EXTRACT(EPOCH FROM a - b)}, of two times or of a date and days. */
+  static final SqlOperator EPOCH_OF_MINUS =
+      SqlBasicFunction.create(
+              "$EPOCH_OF_MINUS",
+              ReturnTypes.DOUBLE_NULLABLE,
+              OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.DATETIME)
+                  .or(OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.NUMERIC)))
+          .withOperandTypeInference(parameters(List.of(TIMESTAMP, TIMESTAMP)));
+
   /** Takes a value, and a NULL of the target type. */
   static final SqlOperator TRY_CAST =
       SqlBasicFunction.create(
@@ -121,6 +130,7 @@ final class Operators implements SqlOperatorTable {
           difference("DATE_DIFF"),
           difference("DATEDIFF"),
           DATE_PART,
+          EPOCH_OF_MINUS,
           TRY_CAST,
           function("NOW", ReturnTypes.TIMESTAMP, 0),
           function("DATE", ReturnTypes.DATE, 1, TIMESTAMP),
@@ -335,8 +345,9 @@ final class Operators implements SqlOperatorTable {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
     }
-    if (DIFFERENCE.matcher(call.getOperator().getName()).matches()) {
-      for (int i = 1; i < call.operandCount(); i++) {
+    boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
+    if (hasUnit || call.getOperator().equals(EPOCH_OF_MINUS)) {
+      for (int i = hasUnit ? 1 : 0; i < call.operandCount(); i++) {
         if (call.operand(i) instanceof SqlCharStringLiteral time) {
           SqlParserPos position = time.getParserPosition();
           SqlNode type =

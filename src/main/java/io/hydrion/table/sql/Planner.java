@@ -27,6 +27,7 @@ import org.apache.calcite.config.NullCollation;
 import org.apache.calcite.jdbc.CalciteSchema;
 import org.apache.calcite.plan.RelOptCluster;
 import org.apache.calcite.plan.RelOptCostImpl;
+import org.apache.calcite.plan.RelOptPredicateList;
 import org.apache.calcite.plan.RelOptRule;
 import org.apache.calcite.plan.hep.HepPlanner;
 import org.apache.calcite.plan.hep.HepProgram;
@@ -34,7 +35,9 @@ import org.apache.calcite.plan.hep.HepProgramBuilder;
 import org.apache.calcite.prepare.CalciteCatalogReader;
 import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.RelRoot;
+import org.apache.calcite.rel.core.Intersect;
 import org.apache.calcite.rel.core.RelFactories;
+import org.apache.calcite.rel.metadata.RelMetadataQuery;
 import org.apache.calcite.rel.rules.CoreRules;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
@@ -194,6 +197,16 @@ final class Planner {
         row.add(column.name(), types.of(column.type(), column.nullable()));
       }
       return row.build();
+    }
+  }
+
+  /** For what holds of an INTERSECT, Calcite would compile conditions, and fail on subqueries. */
+  private static final class Metadata extends RelMetadataQuery {
+    @Override
+    public RelOptPredicateList getPulledUpPredicates(RelNode node) {
+      return node.stripped() instanceof Intersect
+          ? RelOptPredicateList.EMPTY
+          : super.getPulledUpPredicates(node);
     }
   }
 
@@ -406,6 +419,7 @@ final class Planner {
 
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
+    cluster.setMetadataQuerySupplier(Metadata::new);
     SqlToRelConverter converter =
         new SqlToRelConverter(
             (type, query, path, view) -> {

@@ -196,6 +196,9 @@ final class Rewrites {
 
   /** Calcite believes that these seconds are whole. */
   private static SqlNode epoch(SqlNode from, SqlParserPos position) {
+    if (isDifference(from)) {
+      return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
+    }
     return isInterval(from)
         ? SqlStdOperatorTable.DIVIDE.createCall(
             position, length(from), SqlLiteral.createExactNumeric("1000000", position))

@@ -244,6 +244,7 @@ final class Scalars {
       case "DATE_DIFF", "DATEDIFF" ->
           TimeFunctions.boundaries(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
       case "DATE_PART" -> TimeFunctions.extract(TimeFunctions.unit(a.get(0)), a.get(1));
+      case "$EPOCH_OF_MINUS" -> TimeFunctions.epochOfMinus(a.get(0), a.get(1));
       case "LAST_DAY" -> TimeFunctions.lastDay(a.getFirst());
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {

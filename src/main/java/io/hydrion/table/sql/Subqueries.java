@@ -151,27 +151,42 @@ final class Subqueries {
     return builder.makeCall(test.getType(), Operators.CAST, List.of(choice));
   }
 
-  /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
-  private static void checkJoin(Join join) {
+  private static List<RexSubQuery> subqueriesOf(RexNode expression) {
     List<RexSubQuery> all = new ArrayList<>();
     RexNode unused =
-        join.getCondition()
-            .accept(
-                new RexShuttle() {
-                  @Override
-                  public RexNode visitSubQuery(RexSubQuery subquery) {
-                    all.add(subquery);
-                    return super.visitSubQuery(subquery);
-                  }
-                });
-    if (all.size() > 1
-        && all.stream().anyMatch(one -> !RelOptUtil.getVariablesUsed(one.rel).isEmpty())) {
+        expression.accept(
+            new RexShuttle() {
+              @Override
+              public RexNode visitSubQuery(RexSubQuery subquery) {
+                all.add(subquery);
+                return super.visitSubQuery(subquery);
+              }
+            });
+    return all;
+  }
+
+  private static boolean isCorrelated(RexSubQuery subquery) {
+    return !RelOptUtil.getVariablesUsed(subquery.rel).isEmpty();
+  }
+
+  /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
+  private static void checkJoin(Join join) {
+    List<RexSubQuery> all = subqueriesOf(join.getCondition());
+    if (all.size() > 1 && all.stream().anyMatch(Subqueries::isCorrelated)) {
       throw TableException.invalid(
           "a correlated subquery in ON must be the only one there, and not = ALL or <> ANY");
     }
   }
 
   private static void check(RexSubQuery subquery, boolean isCondition) {
+    // Calcite moves the left side into the condition of a join, where it loses its outer row.
+    if (subquery.getKind() == SqlKind.IN
+        && subquery.getOperands().stream()
+            .flatMap(left -> subqueriesOf(left).stream())
+            .anyMatch(Subqueries::isCorrelated)) {
+      throw TableException.invalid(
+          "a correlated subquery can't be left of IN, = ANY or <> ALL: use EXISTS");
+    }
     if (subquery.getOperands().size() < 2) {
       return;
     }

@@ -77,13 +77,21 @@ final class TimeFunctions {
       case "ISODOW" -> Expressions.call(Function.DAY_OF_WEEK, from);
       case "DOW" -> with(Function.MODULO, extract("ISODOW", from), 7);
       case "MILLISECOND" -> with(Function.QUOTIENT, extract("MICROSECOND", from), 1000);
-      case "EPOCH" ->
-          with(
-              Function.DIVIDE,
-              difference("MICROSECOND", new Literal(Type.TIMESTAMP, 0L), from),
-              1_000_000);
+      case "EPOCH" -> epochOfMinus(from, new Literal(Type.TIMESTAMP, 0L));
       default -> throw Scalars.unsupported("EXTRACT(" + unit + ")");
     };
+  }
+
+  /** The seconds between two times, or from 1970 to a date less some days. */
+  static Expression epochOfMinus(Expression left, Expression right) {
+    boolean isDays = left.type().equals(Type.DATE) && right.type().isInteger();
+    if (right.type().isNumber() && !isDays) {
+      throw TableException.invalid(
+          "only whole days can be subtracted from a DATE: use an INTERVAL");
+    }
+    return isDays
+        ? extract("EPOCH", Expressions.call(Function.SUBTRACT, left, right))
+        : with(Function.DIVIDE, difference("MICROSECOND", right, left), 1_000_000);
   }
 
   /** The TIMESTAMP at which the unit of a time began. */

@@ -117,7 +117,8 @@ class TableLogTest {
         next(read(log(RowGroup.ROWS, 5000)), TableLog.change(new long[] {3000}, rows(0, 0)));
     for (int first : new int[] {0, 2999, 3001, RowGroup.ROWS, RowGroup.ROWS + 2049}) {
       List<byte[]> parts = log();
-      parts.addAll(TableLog.insertions(table, first, MemoryTracker.unlimited(), () -> {}));
+      parts.addAll(
+          TableLog.insertions(table.snapshot(), first, MemoryTracker.unlimited(), () -> {}));
       assertThat(read(parts).snapshot().rows())
           .isEqualTo(table.nextRow() - first - (first <= 3000 ? 1 : 0));
     }
@@ -154,7 +155,7 @@ class TableLogTest {
             i < saved.length
                 ? TableCodec.load(new ByteArrayInputStream(damaged), size -> {})
                 : next(table, damaged);
-        TableLog.insertions(read, 0, MemoryTracker.unlimited(), () -> {});
+        TableLog.insertions(read.snapshot(), 0, MemoryTracker.unlimited(), () -> {});
       } catch (TableException refused) { // any other exception fails the test
       }
     }

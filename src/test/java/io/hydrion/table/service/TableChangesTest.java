@@ -21,6 +21,8 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Deletions, updates and changes of columns, compared with what they make of a list of rows. */
 class TableChangesTest extends CommandTest {
@@ -287,6 +289,31 @@ class TableChangesTest extends CommandTest {
     check(399L, "TABLE.DELETE", "t", "WHERE", "n = 0");
     check("OK", "TABLE.OPTIMIZE", "t");
     assertThat((long) TablesTest.stored(client, "t").length()).isLessThan(300);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {3000, 20_000}) // in the tail, and in an encoded group
+  void deletingMostRows_freesThem_alsoOnAReplicaAndAfterARestart(int size) throws IOException {
+    Model model = new Model(new Random(1));
+    Path own = Files.createDirectory(directory.resolve("replica"));
+    try (Hydrion replica = Hydrion.start(KeptServers.config(own))) {
+      follow(replica.client());
+      model.load(size);
+      check("OK", "TABLE.INDEX", "t", "id");
+      awaitSame(replica.client(), model);
+      long limit = (Long) run("MEMORY", "USAGE", "t") / 3;
+
+      check(model.remove(n -> n < 48), "TABLE.DELETE", "t", "WHERE", "n < 48");
+
+      assertThat((Long) run("MEMORY", "USAGE", "t")).isLessThan(limit);
+      // This one is logged by the new number of its row.
+      check(1L, "TABLE.DELETE", "t", "WHERE", "id = " + model.rows.remove(5).getFirst());
+      awaitSame(replica.client(), model);
+      assertThat((Long) run(replica.client(), "MEMORY", "USAGE", "t")).isLessThan(limit);
+    }
+    stopServer();
+    startServer();
+    assertThat(rows("TABLE.QUERY", "1", "t")).isEqualTo(model.rows);
   }
 
   @Test

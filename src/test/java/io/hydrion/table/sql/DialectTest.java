@@ -79,6 +79,10 @@ class DialectTest {
         "SELECT ((a IN (SELECT NULLIF(c, 1) FROM u)) = (b > 9)) IS TRUE FROM t ORDER BY a",
         "SELECT b AS a FROM t GROUP BY b HAVING COUNT(*) FILTER (WHERE a = 2) > 0",
         "SELECT SUM(b) AS a FROM t HAVING COUNT(*) FILTER (WHERE a = 2) > 0",
+        "SELECT a <> ALL (SELECT c FROM u WHERE c = b INTERSECT SELECT a FROM t x"
+            + " WHERE EXISTS (SELECT c FROM u WHERE c > 1 ORDER BY c LIMIT 1)) FROM t ORDER BY a",
+        "SELECT EXTRACT(EPOCH FROM d - a), DATE_PART('epoch', d - 1 - NULLIF(a, 2))"
+            + " FROM t, (SELECT DATE '1970-01-03' AS d) ORDER BY a",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",
@@ -147,6 +151,10 @@ class DialectTest {
           SELECT TRUE BETWEEN TRUE AND FALSE = ANY (SELECT TRUE) > brackets
           SELECT 1 FROM t LEFT JOIN u ON b != ANY (SELECT c FROM u WHERE a < b) > only one
           SELECT 1 FROM t LEFT JOIN u ON b + c IN (SELECT a FROM t) > in this place
+          SELECT (a < ANY (SELECT c FROM u WHERE a < b)) OR (a = ALL (SELECT c FROM u WHERE b - a != 1)) = ANY (SELECT c < 2 FROM u) FROM t > left of IN
+          SELECT a FROM t WHERE 1 + (SELECT MAX(c) FROM u WHERE c < b) NOT IN (SELECT c FROM u) > left of IN
+          SELECT EXTRACT(EPOCH FROM NOW() - 1) > whole days
+          SELECT EXTRACT(EPOCH FROM CURRENT_DATE - 1.5) > whole days
           SELECT 7 // 2 > neither a comment
           SELECT a FROM t LIMIT 1.0 > whole numbers
           SELECT LAG(a, 0.1) OVER (ORDER BY a) FROM t > can't be computed
