@@ -110,6 +110,8 @@ final class Planner {
   private static final SqlToRelConverter.Config CONVERTER =
       SqlToRelConverter.config()
           .withExpand(false)
+          // No merging of projections: a correlated one would keep its old input, and misread it.
+          .addRelBuilderConfigTransform(builder -> builder.withBloat(-1))
           .withRemoveSortInSubQuery(false)
           .withTrimUnusedFields(false)
           .withInSubQueryThreshold(Integer.MAX_VALUE);

@@ -83,6 +83,9 @@ class DialectTest {
             + " WHERE EXISTS (SELECT c FROM u WHERE c > 1 ORDER BY c LIMIT 1)) FROM t ORDER BY a",
         "SELECT EXTRACT(EPOCH FROM d - a), DATE_PART('epoch', d - 1 - NULLIF(a, 2))"
             + " FROM t, (SELECT DATE '1970-01-03' AS d) ORDER BY a",
+        "SELECT m, (SELECT COUNT(*) FROM u WHERE c < b) FROM (SELECT b, a + 1 m FROM t) ORDER BY 1",
+        "SELECT m, m IN (SELECT c FROM u WHERE c < b)"
+            + " FROM (SELECT b, (SELECT MAX(c) FROM u WHERE c < t.a) m FROM t) ORDER BY 1, 2",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",

@@ -66,6 +66,7 @@ class RandomDialectTest {
 
       subqueries: SELECT a, {test} FROM t ; SELECT a FROM t WHERE {test}
       subqueries: SELECT a, m {link} FROM (SELECT a, p, q, {test} AS m FROM t) WHERE m {link}
+      subqueries: SELECT a, p, {test} FROM (SELECT q, b, {member} AS p, a + 1 AS a FROM t) t
       subqueries: SELECT a, z FROM t LEFT JOIN {other} ON z = b AND {test}
       subqueries: SELECT a, z FROM t {join} {other} ON {on}
       subqueries: SELECT a, z FROM t {join} {other} ON z {compare} b AND {on}
