@@ -422,16 +422,7 @@ final class Planner {
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
     cluster.setMetadataQuerySupplier(Metadata::new);
-    SqlToRelConverter converter =
-        new SqlToRelConverter(
-            (type, query, path, view) -> {
-              throw new IllegalArgumentException("there are no views");
-            },
-            validator,
-            catalog,
-            cluster,
-            Operators::convertlet,
-            CONVERTER);
+    Converter converter = new Converter(validator, catalog, cluster, CONVERTER);
     RelRoot root = converter.convertQuery(valid, false, true);
     RelNode plan = run(planner, Subqueries.normalize(root.project()));
     RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);

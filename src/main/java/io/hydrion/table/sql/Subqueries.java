@@ -20,6 +20,7 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexOver;
 import org.apache.calcite.rex.RexShuttle;
 import org.apache.calcite.rex.RexSubQuery;
 import org.apache.calcite.rex.RexUtil;
@@ -92,6 +93,15 @@ final class Subqueries {
             RelNode normal =
                 node.accept(
                     new RexShuttle() {
+                      @Override
+                      public RexNode visitOver(RexOver over) {
+                        if (!subqueriesOf(over).isEmpty()) {
+                          throw TableException.invalid(
+                              "a window function can't have a subquery: put it in FROM");
+                        }
+                        return super.visitOver(over);
+                      }
+
                       @Override
                       public RexNode visitSubQuery(RexSubQuery subquery) {
                         check(subquery, conditions.contains(subquery));

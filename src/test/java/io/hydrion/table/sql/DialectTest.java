@@ -86,6 +86,8 @@ class DialectTest {
         "SELECT m, (SELECT COUNT(*) FROM u WHERE c < b) FROM (SELECT b, a + 1 m FROM t) ORDER BY 1",
         "SELECT m, m IN (SELECT c FROM u WHERE c < b)"
             + " FROM (SELECT b, (SELECT MAX(c) FROM u WHERE c < t.a) m FROM t) ORDER BY 1, 2",
+        "SELECT a, b, (SELECT COUNT(*) FROM u WHERE c < t.b - t.a OR t.a IS NULL) FROM t"
+            + " GROUP BY ROLLUP(b, a) ORDER BY 1, 2",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",
@@ -158,6 +160,7 @@ class DialectTest {
           SELECT a FROM t WHERE 1 + (SELECT MAX(c) FROM u WHERE c < b) NOT IN (SELECT c FROM u) > left of IN
           SELECT EXTRACT(EPOCH FROM NOW() - 1) > whole days
           SELECT EXTRACT(EPOCH FROM CURRENT_DATE - 1.5) > whole days
+          SELECT SUM((SELECT MAX(c) FROM u)) OVER () FROM t > put it in FROM
           SELECT 7 // 2 > neither a comment
           SELECT a FROM t LIMIT 1.0 > whole numbers
           SELECT LAG(a, 0.1) OVER (ORDER BY a) FROM t > can't be computed

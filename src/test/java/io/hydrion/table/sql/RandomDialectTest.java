@@ -80,6 +80,61 @@ class RandomDialectTest {
       member: {atom} {not} IN ({rows}) ; ({atom} {compare} {any} ({rows}))
       rows: SELECT c FROM u {where} ; SELECT c FROM u WHERE u.a {compare} t.a ; SELECT c FROM u
 
+      derived: SELECT {distinct} {own}, {scalar} FROM {source} x
+      derived: SELECT {own} FROM {source} x WHERE {filter} ; SELECT {filter} FROM {source} x
+      derived: WITH x AS (SELECT * FROM {source}) SELECT {scalar}, {scalar} FROM x WHERE {filter}
+      derived: SELECT {own}, SUM({scalar}) FROM {source} x GROUP BY 1
+      derived: SELECT {own} FROM {source} x ORDER BY {scalar} NULLS LAST, 1 NULLS LAST LIMIT 3
+      derived: SELECT c, {scalar} FROM u {join} {source} x ON c = {own}
+      derived: SELECT {scalar}, SUM({own}) OVER (PARTITION BY {own}) FROM {source} x
+      source: t ; (SELECT {distinct} {own} AS b, {own} AS a FROM {source} x)
+      source: (SELECT 7 AS k, b, {scalar} AS a FROM {source} x)
+      source: (SELECT b, a FROM {source} x WHERE {filter})
+      source: (SELECT COUNT(*) AS a, b FROM {source} GROUP BY b)
+      source: (SELECT b, a FROM {source} UNION ALL SELECT a, c FROM u)
+      source: (SELECT b, a FROM {source} ORDER BY a NULLS LAST, b NULLS LAST LIMIT 5)
+      source: (SELECT b, COUNT(*) OVER (PARTITION BY a) AS a FROM {source})
+      source: (SELECT c AS b, x.a FROM u LEFT JOIN {source} x ON c = b) ; (SELECT 1 AS b, 2 AS a)
+      own: x.a ; x.b ; x.a + 1 ; x.b - x.a
+      scalar: (SELECT COUNT(*) {matches}) ; (SELECT MAX(y.a) {matches}) + {own}
+      filter: {not} EXISTS (SELECT 1 {matches}) ; {own} {not} IN (SELECT y.a {matches})
+      filter: {own} {compare} {scalar}
+      matches: FROM {inner} y WHERE y.b {compare} {own}
+      inner: t ; (SELECT c AS b, a FROM u) ; (SELECT b, MIN(a) + 1 AS a FROM t GROUP BY b)
+
+      grouped: SELECT x.b, {scalar}, COUNT(*) {groups} ; SELECT x.b, COUNT(*) {groups} HAVING {filter}
+      grouped: SELECT {scalar}, {scalar} {groups} HAVING {filter}
+      grouped: SELECT x.b, SUM({scalar}) {groups} HAVING {filter} OR COUNT(*) < {scalar}
+      grouped: SELECT x.b {groups} ORDER BY {scalar} NULLS LAST, 1 NULLS LAST LIMIT 3
+      grouped: SELECT DISTINCT {scalar}, SUM(COUNT(*)) OVER (PARTITION BY x.a) {groups}
+      grouped: SELECT x.b, (SELECT COUNT(*) FROM u w WHERE w.c <> x.a AND {filter}) {groups}
+      grouped: SELECT c FROM u w WHERE c IN (SELECT {scalar} {groups} HAVING {filter})
+      grouped: SELECT x.a, x.b {groups} QUALIFY COUNT(*) OVER (PARTITION BY x.a) < {scalar}
+      groups: FROM {outer} GROUP BY {both}
+      outer: t x ; {source} x ; u JOIN t x ON c <= b ; (SELECT s, p, a, b::BIGINT AS b FROM t) x
+      both: x.a, x.b ; x.b, x.a ; x.b % 2, x.a, x.b ; ROLLUP(x.b, x.a) ; x.a, CUBE(x.b)
+
+      nested: SELECT {distinct} {far}, {deep}, {deep} {from} ; SELECT {far} {from} WHERE {holds}
+      nested: SELECT {deep}, COUNT(*) {from} GROUP BY w.c, x.b, x.a
+      nested: SELECT {far}, COUNT(*) {from} WHERE {holds} GROUP BY x.b, w.c, x.a HAVING {holds}
+      nested: SELECT {deep}, COUNT(*) {from} GROUP BY 1 ; SELECT SUM({deep}), MAX({deep}) {from}
+      nested: SELECT {far} {from} QUALIFY COUNT(*) OVER (PARTITION BY {far}) {compare} {deep}
+      nested: SELECT {far}, v {from}, LATERAL ({middle}) l
+      nested: WITH k AS (SELECT {deep} AS d {from}) SELECT k.d, COUNT(*) FROM k, k j WHERE k.d <= j.d GROUP BY 1
+      from: FROM u w {join} t x ON c = b ; FROM t x, u w ; FROM t x JOIN u w USING (a)
+      from: FROM u w {join} t x ON c + 1 = b * 2 ; FROM u w JOIN u z ON w.a = -z.a + 3, t x
+      far: x.a ; x.b ; w.c ; w.c - x.b
+      deep: (SELECT SUM(v) FROM ({middle})) ; ({middle} ORDER BY v NULLS LAST LIMIT 1)
+      holds: {not} EXISTS ({middle}) ; {far} {not} IN ({middle}) ; {deep} {compare} {far}
+      middle: SELECT m.a + {far} AS v FROM t m WHERE m.b {compare} {far}
+      middle: SELECT m.a AS v FROM t m WHERE {not} EXISTS (SELECT 1 {inmost})
+      middle: SELECT (SELECT COUNT(*) {inmost}) AS v FROM t m WHERE m.a {compare} {far}
+      middle: SELECT COUNT(*) AS v FROM t m GROUP BY m.b, m.a HAVING EXISTS (SELECT 1 {inmost})
+      middle: SELECT n.c AS v FROM u n JOIN (SELECT b FROM t m WHERE m.a {compare} {far}) j ON j.b = n.c
+      middle: SELECT n.c AS v FROM u n JOIN t m ON m.b = n.c AND m.a {compare} {far}
+      middle: SELECT n.c AS v FROM u n WHERE n.a {compare} {far} UNION ALL SELECT {far}
+      inmost: FROM u n WHERE n.c {compare} m.b - m.a AND n.a {compare} {far}
+
       names: SELECT {distinct} {item}, {item} FROM t {where} {order}
       names: SELECT {item}, {total} {alias} FROM t {where} GROUP BY {group} {having} {order}
       names: SELECT b {alias}, {total} {alias} FROM t GROUP BY b {having} {order}
@@ -147,7 +202,8 @@ class RandomDialectTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"operators", "subqueries", "names", "clauses"})
+  @ValueSource(
+      strings = {"operators", "subqueries", "derived", "grouped", "nested", "names", "clauses"})
   void queries_haveTheAnswersOfDuckDbOrNone(String rule) throws IOException, SQLException {
     long seed =
         Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
