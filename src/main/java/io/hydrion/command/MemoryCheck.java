@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.CommandError;
@@ -67,6 +68,17 @@ public final class MemoryCheck {
       forBytes(bytes);
     } else if (!Heap.hasRoomFor(bytes)) {
       throw new StoreFullException("no room for a buffer");
+    }
+  }
+
+  /** As {@link #forGrowing}, for pieces, of which only {@code newBytes} are yet to be allocated. */
+  public static void forPieces(long heldBytes, long newBytes) {
+    // Only a server that has the JVM to itself sees what has been allocated, but not yet stored.
+    long unseen = HeapTrimmer.isRunning() ? newBytes + LARGE : heldBytes;
+    if (heldBytes > 2 * LARGE && !Heap.hasRoomFor(unseen)) {
+      throw heldBytes <= Heap.capacity() / 4
+          ? StoreFullException.beforeChanges(heldBytes + heldBytes / 4)
+          : new StoreFullException("no room for a buffer");
     }
   }
 

@@ -179,7 +179,6 @@ public final class Engine implements AutoCloseable {
             (command, handler) -> AuditedCommands.wrap(context.audit(), command, handler));
     eviction = new Eviction(context, executor, cron);
     reclaimer = new Reclaimer(context, eviction, memoryThread);
-    executor.setDirectReclaim(reclaimer);
     transactions = new Transactions(context, executor);
     expiry = new ActiveExpiry(context, executor);
     tierDirectory = new TierDirectory(settings, disk, context.keyspace());
@@ -305,7 +304,7 @@ public final class Engine implements AutoCloseable {
     }
   }
 
-  private static ServerContext context(
+  private ServerContext context(
       Settings settings, Clock clock, RandomGenerator random, Disk disk, Cron cron) {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed =
@@ -346,7 +345,8 @@ public final class Engine implements AutoCloseable {
         audit,
         new Logins(settings, clock, users, audit),
         new RateLimiter(
-            settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
+            settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)),
+        () -> reclaimer);
   }
 
   private Persistence persistence(Disk disk, String runId) {

@@ -5,7 +5,6 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
@@ -65,10 +64,7 @@ public final class CommandExecutor {
   private static final long HELD_MILLIS = 10;
 
   /** How often a command runs again after it has found no memory. */
-  public static final int REPEATS_MAX = 8;
-
-  /** The same within a transaction or script, where two more get as far after a small step. */
-  private static final int NESTED_REPEATS_MAX = REPEATS_MAX + 2;
+  public static final int REPEATS_MAX = 9;
 
   /** The outcome of a client's command. */
   public enum Outcome {
@@ -109,7 +105,6 @@ public final class CommandExecutor {
   private final Pause pause;
   private final LocalExpiries localExpiries;
   private volatile @Nullable CommandInterceptor interceptor;
-  private volatile @Nullable DirectReclaim reclaim;
 
   /**
    * @param decorator wraps each handler of a command, also those that follow background work
@@ -142,21 +137,14 @@ public final class CommandExecutor {
     row.subcommands().forEach(this::define);
   }
 
-  public void setDirectReclaim(DirectReclaim value) {
-    reclaim = value;
-  }
-
   /** See {@link DirectReclaim#makeRoomOnHeap}. */
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
-    DirectReclaim direct = reclaim;
-    return direct == null ? Heap.hasRoomFor(bytes) : direct.makeRoomOnHeap(worker, bytes);
+    return context.reclaim().get().makeRoomOnHeap(worker, bytes);
   }
 
   /** See {@link DirectReclaim#assist}. */
   public void assistReclaim(Worker worker, int bytes) {
-    if (reclaim instanceof DirectReclaim direct) {
-      direct.assist(worker, bytes);
-    }
+    context.reclaim().get().assist(worker, bytes);
   }
 
   public WorkerPool workers() {
@@ -324,24 +312,34 @@ public final class CommandExecutor {
     if (missing != 0) {
       worker.locks().holdMore(missing);
     }
-    DirectReclaim direct = reclaim;
-    boolean mayEvict =
-        direct != null && request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying();
-    long lacking = 0;
-    for (int failures = 0; ; failures++) {
-      if (direct != null && mayEvict && (lacking > 0 || context.budget().heapExcess() > 0)) {
-        direct.makeRoomNested(worker, request, lacking);
-      }
-      worker.timer().calling(request.command());
-      boolean mayRepeat = mayEvict && failures < NESTED_REPEATS_MAX;
-      if (invoke(worker, request, handlers[request.command().id()], out, mayRepeat)
-          == Outcome.DONE) {
+    CommandSpec command = request.command();
+    DirectReclaim reclaim = context.reclaim().get();
+    if (command.has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
+      reclaim.evictExcessNested(request);
+    }
+    long room = 0;
+    boolean mayRepeat = command.has(CommandFlags.WRITE) && !worker.isReplaying();
+    for (int failures = 1; ; failures++) {
+      worker.timer().calling(command);
+      if (invoke(worker, request, handlers[command.id()], out, mayRepeat) == Outcome.DONE) {
         break;
       }
-      // The second failure is mostly a near miss; after that, the command needs more pieces.
-      lacking = failures == 1 ? lacking / 4 + 1 : Math.max(2 * lacking, worker.lackingBytes);
+      long lacking = worker.lackingBytes + SlabAllocator.SMALL_MAX;
+      room = nextRoom(room, lacking, failures);
+      mayRepeat =
+          (reclaim.makeRoomNested(request, room)
+                  || (room > lacking && reclaim.makeRoomNested(request, lacking)))
+              && failures < REPEATS_MAX;
     }
     worker.effects().endNested();
+  }
+
+  /**
+   * How much room to make for a command that has failed so often, and has had some before. The
+   * second failure is mostly a near miss. After that, it needs several allocations at once.
+   */
+  public static long nextRoom(long lastBytes, long lackingBytes, int failures) {
+    return Math.max(lackingBytes, lastBytes + (failures <= 2 ? lastBytes / 4 : lastBytes));
   }
 
   /** Publishes what has changed, and serves blocked clients. No lock is held. */
@@ -519,16 +517,14 @@ public final class CommandExecutor {
     if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
       return;
     }
-    if (reclaim instanceof DirectReclaim direct) {
-      direct.keepUpWithReplay(worker);
-    }
+    context.reclaim().get().keepUpWithReplay(worker);
     long room = 0;
     for (int failures = 0; ; failures++) {
       long lacking = tryReplay(worker, request, failures < REPEATS_MAX);
       if (lacking == 0) {
         return;
       }
-      room = Math.max(2 * room, lacking);
+      room = nextRoom(room, lacking, failures + 1);
       boolean unused = makeRoomOnHeap(worker, room) || makeRoomOnHeap(worker, lacking);
     }
   }
@@ -575,7 +571,9 @@ public final class CommandExecutor {
   private static boolean isRepeatable(Request request, StoreFullException failure, long changes) {
     return (failure.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
         && request.worker().stats().dirty == changes
-        && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY);
+        && request
+            .command()
+            .has(CommandFlags.DENYOOM | CommandFlags.READONLY | CommandFlags.MODULE);
   }
 
   /**

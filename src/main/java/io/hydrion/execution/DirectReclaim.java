@@ -10,12 +10,16 @@ public interface DirectReclaim {
   boolean makeRoomOnHeap(Worker worker, long bytes);
 
   /**
-   * Makes room between two commands of a transaction or script, which must not fail half-way. The
-   * worker keeps its locks.
-   *
-   * @param bytes how much the next command has failed to allocate; 0 if it has not run yet
+   * As above, for a transaction, script or command that must not fail half-way. The worker keeps
+   * its locks. The request's keys stay, but may move: they have to be looked up again.
    */
-  void makeRoomNested(Worker worker, Request request, long bytes);
+  boolean makeRoomNested(Request request, long bytes);
+
+  /**
+   * Evicts what a transaction or script has stored beyond the heap's limit, before its next
+   * command.
+   */
+  void evictExcessNested(Request request);
 
   /**
    * Gives back what the replay of a log has freed, before its next command. It runs far faster than

@@ -588,7 +588,7 @@ public final class Effects {
     collects = true;
   }
 
-  boolean isCollecting() {
+  public boolean isCollecting() {
     return collects;
   }
 

@@ -18,6 +18,7 @@ import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.time.Clock;
 import io.hydrion.tracking.Tracking;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /** What all threads that run commands share. Everything in it is thread-safe. */
@@ -41,4 +42,5 @@ public record ServerContext(
     Telemetry telemetry,
     AuditLog audit,
     Logins logins,
-    RateLimiter rateLimiter) {}
+    RateLimiter rateLimiter,
+    Supplier<DirectReclaim> reclaim) {}

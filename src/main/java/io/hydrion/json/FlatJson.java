@@ -12,7 +12,7 @@ public final class FlatJson implements Json {
   static final FlatJson NULL = ascii("null");
 
   /** This object, and the header and padding of its array. */
-  private static final int OVERHEAD = 44;
+  static final int OVERHEAD = 44;
 
   private static final long SEED = SeededHash.newSeed();
 

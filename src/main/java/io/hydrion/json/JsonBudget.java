@@ -1,6 +1,5 @@
 package io.hydrion.json;
 
-import java.util.function.LongConsumer;
 
 /**
  * Bounds the time and the memory of one operation. Time is counted in steps, each about as long as
@@ -14,23 +13,26 @@ public final class JsonBudget {
   private static final int STEPS_A_BYTE = 64;
   private static final int UNCHECKED_BYTES = 256 * 1024;
 
-  private final LongConsumer memoryCheck;
+  /** Is asked whenever the memory that is held has grown much. */
+  @FunctionalInterface
+  public interface Room {
+    /** Throws unless these bytes fit, of which {@code newBytes} are yet to be allocated. */
+    void require(long heldBytes, long newBytes);
+  }
+
+  private final Room memoryCheck;
   private long steps;
   private long heldBytes;
   private long checkedBytes;
 
-  /**
-   * @param memoryCheck is given the bytes that are held whenever they have grown much, and throws
-   *     if there is no room
-   */
-  public JsonBudget(boolean limitsSteps, LongConsumer memoryCheck) {
+  public JsonBudget(boolean limitsSteps, Room memoryCheck) {
     this.memoryCheck = memoryCheck;
     steps = limitsSteps ? STEPS_FREE : Long.MAX_VALUE / 2;
   }
 
   /** For work that has another bound. */
   public static JsonBudget unlimited() {
-    return new JsonBudget(false, bytes -> {});
+    return new JsonBudget(false, (held, more) -> {});
   }
 
   /** Allows more steps, for an input of this many bytes. */
@@ -55,7 +57,7 @@ public final class JsonBudget {
     heldBytes += bytes;
     if (heldBytes > checkedBytes + UNCHECKED_BYTES) {
       checkedBytes = heldBytes;
-      memoryCheck.accept(heldBytes);
+      memoryCheck.require(heldBytes, bytes);
     }
   }
 

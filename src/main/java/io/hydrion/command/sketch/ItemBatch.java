@@ -1,7 +1,9 @@
 package io.hydrion.command.sketch;
 
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -48,7 +50,7 @@ final class ItemBatch<T> {
   ItemBatch<T> add(Entry entry, IntFunction<T> add, Predicate<T> isChange) {
     try {
       for (int i = first; i < request.argc(); i += step) {
-        outcomes.add(add.apply(i));
+        outcomes.add(addOne(entry, add, i));
         hasChanged |= isChange.test(outcomes.getLast());
       }
     } catch (CommandError e) {
@@ -66,6 +68,26 @@ final class ItemBatch<T> {
       }
     }
     return this;
+  }
+
+  /** A command that has changed something cannot be repeated, so it makes room by itself. */
+  private T addOne(Entry entry, IntFunction<T> add, int position) {
+    long room = 0;
+    for (int failures = 1; ; failures++) {
+      try {
+        return add.apply(position);
+      } catch (StoreFullException e) {
+        if (!hasChanged || e.bytes() == 0 || failures > CommandExecutor.REPEATS_MAX) {
+          throw e;
+        }
+        room = CommandExecutor.nextRoom(room, e.bytes() + SlabAllocator.SMALL_MAX, failures);
+        boolean hasRoom = request.worker().context().reclaim().get().makeRoomNested(request, room);
+        request.db().write(request.key(1, entry));
+        if (!hasRoom) {
+          throw e;
+        }
+      }
+    }
   }
 
   /** Logs a command with the key, some words, and the items that have not failed. */

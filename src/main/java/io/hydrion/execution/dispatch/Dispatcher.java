@@ -272,10 +272,9 @@ public final class Dispatcher {
           return;
         }
         case NO_MEMORY -> {
-          // A command may need several such allocations at once, so the room doubles if it can.
           long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
-          room = Math.max(2 * room, lacking);
-          if (++failures > CommandExecutor.REPEATS_MAX
+          room = CommandExecutor.nextRoom(room, lacking, ++failures);
+          if (failures > CommandExecutor.REPEATS_MAX
               || !(preconditions.makeRoomOnHeap(worker, request, room)
                   || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking)))) {
             preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);

@@ -284,21 +284,23 @@ public final class Eviction {
     return session == null ? -1 : session.database();
   }
 
-  /** Evicts this many bytes between two nested commands; the worker keeps its locks. */
-  void evictNested(Worker outer, long bytes, IntSet sparedHashes) {
+  /** As {@link #evictBytes}, within a command; the worker keeps its locks. */
+  boolean evictNested(Worker outer, long bytes, IntSet sparedHashes) {
     EvictionPolicy policy = policyFor(databaseOf(outer));
-    if (policy == null) {
-      return;
+    if (policy == null || !flags.expiresKeys()) {
+      return false;
     }
     Worker worker = executor.workers().take();
     try {
       worker.readClock();
       worker.evictionPool().spare(sparedHashes);
       outer.effects().begin();
-      for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
+      long owed = bytes;
+      for (long freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
         freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
+      return owed <= 0;
     } finally {
       worker.evictionPool().spare(IntSets.EMPTY_SET);
       outer.effects().endNested();

@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongPredicate;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -370,6 +371,19 @@ public final class Reclaimer implements DirectReclaim {
     }
     worker.locks().release();
     OwnKeys own = new OwnKeys(request);
+    return reclaim(
+        worker,
+        own,
+        spanBytes,
+        arrayBytes,
+        owed -> eviction.evictBytes(worker, owed, own.hashes()));
+  }
+
+  /**
+   * @param evict evicts so many bytes; false if it cannot
+   */
+  private boolean reclaim(
+      Worker worker, OwnKeys own, long spanBytes, long arrayBytes, LongPredicate evict) {
     for (int round = 0; round < DIRECT_ROUNDS_MAX; round++) {
       worker.forgetValues();
       runSteps(DIRECT_STEPS_MAX);
@@ -385,9 +399,7 @@ public final class Reclaimer implements DirectReclaim {
       // Keys that a snapshot still holds, or that could not be moved together, free nothing.
       boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
       boolean hasEvicted =
-          shortage <= evictableBytes(own)
-              && !isFutile
-              && eviction.evictBytes(worker, Math.max(shortage, keys / 64), own.hashes());
+          shortage <= evictableBytes(own) && !isFutile && evict.test(Math.max(shortage, keys / 64));
       // A replica, or a server that evicts nothing, may still gain enough by moving keys together.
       wasShort |= hasEvicted && arrayBytes > 0;
       if (!hasEvicted
@@ -401,15 +413,26 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   @Override
-  public void makeRoomNested(Worker worker, Request request, long bytes) {
-    OwnKeys own = new OwnKeys(request);
-    long others = context.keyspace().memory() - own.bytes();
-    // As outside of transactions: what the command lacks, if more room than that cannot be had.
-    long wanted = budget.heapExcess() + (bytes < others / 2 ? bytes : worker.lackingBytes);
-    if (wanted < evictableBytes(own)) {
-      eviction.evictNested(worker, wanted + LARGE_BYTES, own.hashes());
+  public boolean makeRoomNested(Request request, long bytes) {
+    Worker worker = request.worker();
+    if (worker.effects().isCollecting()) { // the lanes of a batch only borrow their locks
+      return false;
     }
-    if (bytes > 0 || budget.isOverdrawn() || slabs.isStarved()) {
+    OwnKeys own = new OwnKeys(request);
+    return reclaim(worker, own, 0, bytes, owed -> eviction.evictNested(worker, owed, own.hashes()));
+  }
+
+  @Override
+  public void evictExcessNested(Request request) {
+    long excess = budget.heapExcess();
+    if (excess == 0) {
+      return;
+    }
+    OwnKeys own = new OwnKeys(request);
+    if (excess < evictableBytes(own)) {
+      boolean unused = eviction.evictNested(request.worker(), excess + LARGE_BYTES, own.hashes());
+    }
+    if (budget.isOverdrawn() || slabs.isStarved()) {
       defragmenter.request(Effort.URGENT);
       runSteps(DIRECT_STEPS_MAX);
     }

@@ -6,7 +6,6 @@ import io.hydrion.json.JsonBudget;
 import io.hydrion.json.JsonException;
 import io.hydrion.json.JsonKind;
 import io.hydrion.json.JsonOperations;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -18,9 +17,6 @@ public final class JsonPath {
 
   public static final JsonPath LEGACY_ROOT = new JsonPath(".", List.of());
   private static final JsonPath ROOT = new JsonPath("$", List.of());
-
-  /** The heap for a {@link PathMatch} with its value, and again for what a command makes of it. */
-  private static final int MATCH_BYTES = 56;
 
   private final String text;
   private final List<PathSelector> steps;
@@ -62,34 +58,9 @@ public final class JsonPath {
     new PathSelector.Search(document, budget).follow(steps, 0, PathMatch.root(document), to);
   }
 
-  /** The matches in a document. */
-  public List<PathMatch> find(Json document, JsonBudget budget) {
-    List<PathMatch> matches = new ArrayList<>();
-    forEach(
-        document,
-        budget,
-        match -> {
-          budget.hold(
-              MATCH_BYTES * (1L + unshared(match, matches.isEmpty() ? null : matches.getLast())));
-          matches.add(match);
-        });
-    return matches;
-  }
-
-  /** How many of a match and its ancestors are not held by the previous match. */
-  @SuppressWarnings("ReferenceEquality")
-  private static int unshared(PathMatch match, @Nullable PathMatch previous) {
-    int count = 0;
-    PathMatch held = previous;
-    for (PathMatch own = match; own != null && own != held; ) {
-      if (held != null && held.depth() > own.depth()) {
-        held = held.parent();
-      } else {
-        own = own.parent();
-        count++;
-      }
-    }
-    return count;
+  /** The matches in a document, ready to be changed. */
+  public PathEdit find(Json document, JsonBudget budget) {
+    return new PathEdit(document, this, budget, match -> true);
   }
 
   /**
@@ -105,24 +76,20 @@ public final class JsonPath {
     if (!(steps.getLast() instanceof PathSelector.Name(FlatJson name))) {
       throw new JsonException("array index out of range");
     }
-    List<PathMatch> parents = parentObjects(document, budget);
-    if (parents.isEmpty()) {
+    PathEdit parents = parentObjects(document, budget);
+    if (parents.size() == 0) {
       return null;
     }
     Json.checkDepth(steps.size() + value.depth());
-    return PathEdit.outermost(
-        document,
-        parents,
-        budget,
-        (i, object) -> JsonOperations.withMember(object, name, value, budget));
+    return parents.outermost((i, object) -> JsonOperations.withMember(object, name, value, budget));
   }
 
   /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
   public boolean hasPlaceIn(Json document, JsonBudget budget) {
-    return !find(document, budget).isEmpty()
+    return find(document, budget).size() > 0
         || (isStatic()
             && steps.getLast() instanceof PathSelector.Name
-            && !parentObjects(document, budget).isEmpty());
+            && parentObjects(document, budget).size() > 0);
   }
 
   private boolean isStatic() {
@@ -130,11 +97,9 @@ public final class JsonPath {
         .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
   }
 
-  private List<PathMatch> parentObjects(Json document, JsonBudget budget) {
-    List<PathMatch> parents =
-        new JsonPath(text, steps.subList(0, steps.size() - 1)).find(document, budget);
-    parents.removeIf(parent -> parent.value().kind() != JsonKind.OBJECT);
-    return parents;
+  private PathEdit parentObjects(Json document, JsonBudget budget) {
+    JsonPath parent = new JsonPath(text, steps.subList(0, steps.size() - 1));
+    return new PathEdit(document, parent, budget, match -> match.value().kind() == JsonKind.OBJECT);
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.hydrion.json.JsonBudget;
 import io.hydrion.json.JsonBuilder;
 import io.hydrion.json.JsonException;
 import io.hydrion.json.JsonKind;
+import io.hydrion.json.JsonList;
 import io.hydrion.json.JsonTextReader;
 import io.hydrion.json.path.JsonPath;
 import io.hydrion.json.path.PathEdit;
@@ -23,8 +24,6 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -121,11 +120,11 @@ final class JsonCall {
     return new CommandError(noMatch(path).getMessage() + or + wanted.name());
   }
 
-  private void checkMemory(long heldBytes) {
+  private void checkMemory(long heldBytes, long newBytes) {
     if (request.isReplaying()) {
-      JsonValue.checkHeap(heldBytes);
+      JsonValue.checkHeap(heldBytes, newBytes);
     } else {
-      MemoryCheck.forGrowing(heldBytes);
+      MemoryCheck.forPieces(heldBytes, newBytes);
     }
   }
 
@@ -273,18 +272,39 @@ final class JsonCall {
     }
   }
 
-  /** Refuses to put a value at matches if that exceeds a limit, before keys are evicted for it. */
-  void checkInsertion(List<PathMatch> matches, Wanted wanted, Json inserted) {
-    int depth = inserted.depth();
-    long length = 0;
-    for (PathMatch match : matches) {
-      if (wanted.accepts(match.value())) {
-        Json.checkDepth(match.depth() + depth);
-        length += inserted.length();
+  /** The matches at which a value is to be put. */
+  static final class Insertion {
+    private long count;
+    private int deepest;
+
+    void add(PathMatch match) {
+      count++;
+      deepest = Math.max(deepest, match.depth());
+    }
+
+    /** Refuses the value if it would exceed a limit, before keys are evicted for it. */
+    void check(Request request, Json inserted) {
+      if (count > 0) {
+        Json.checkDepth(deepest + inserted.depth());
+        Json.checkLength(count * inserted.length());
+        MemoryCheck.forValue(request, count * inserted.length());
       }
     }
-    Json.checkLength(length);
-    MemoryCheck.forValue(request, length);
+  }
+
+  /** Finds the matches to change: of a legacy path only the wanted ones, which are also counted. */
+  PathEdit find(Json document, JsonPath path, Wanted wanted, Insertion insertion) {
+    return new PathEdit(
+        document,
+        path,
+        budget,
+        match -> {
+          boolean isWanted = wanted.accepts(match.value());
+          if (isWanted) {
+            insertion.add(match);
+          }
+          return isWanted || !path.isLegacy();
+        });
   }
 
   /**
@@ -297,26 +317,23 @@ final class JsonCall {
       JsonPath path, Wanted wanted, @Nullable Json inserted, Function<Json, Updated> change) {
     Entry entry = request.writeKey(1);
     Json document = existingDocument(entry);
-    List<PathMatch> matches = path.find(document, budget);
-    if (path.isLegacy()) {
-      matches.removeIf(match -> !wanted.accepts(match.value()));
-      if (matches.isEmpty()) {
-        throw noMatch(path, wanted);
-      }
+    Insertion insertion = new Insertion();
+    PathEdit matches = find(document, path, wanted, insertion);
+    if (path.isLegacy() && matches.size() == 0) {
+      throw noMatch(path, wanted);
     }
     if (inserted != null) {
-      checkInsertion(matches, wanted, inserted);
+      insertion.check(request, inserted);
     }
-    List<@Nullable Json> replies = new ArrayList<>(Collections.nCopies(matches.size(), null));
+    JsonList replies = new JsonList(matches.size(), budget);
     Json successor =
-        PathEdit.all(
-            document,
-            matches,
-            budget,
+        matches.all(
             (match, value) -> {
               Updated updated =
                   wanted.accepts(value) ? change.apply(value) : new Updated(value, null);
-              replies.set(match, updated.reply());
+              if (updated.reply() instanceof Json reply) {
+                replies.put(match, reply);
+              }
               return updated.value();
             });
     replace(entry, document, successor);

@@ -12,6 +12,7 @@ import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BiConsumer;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Writes values as replies, piece by piece. Their cost has been charged before. */
@@ -32,18 +33,17 @@ final class JsonReplies {
 
   /** The text of an array of values, with null for the missing ones. */
   static void textOfAll(RespWriter out, List<@Nullable Json> results) {
-    List<Json> values =
-        results.stream().map(value -> Objects.requireNonNullElse(value, Json.ofNull())).toList();
-    long length = Math.max(2, values.size() + 1);
-    for (Json value : values) {
-      length += value.length();
+    IntFunction<Json> values = i -> Objects.requireNonNullElse(results.get(i), Json.ofNull());
+    long length = Math.max(2, results.size() + 1);
+    for (int i = 0; i < results.size(); i++) {
+      length += values.apply(i).length();
     }
     byte[] marks = Bytes.of("[,]");
     out.beginBulk(length);
     out.raw(marks, 0, 1);
-    for (int i = 0; i < values.size(); i++) {
+    for (int i = 0; i < results.size(); i++) {
       out.raw(marks, 1, i == 0 ? 0 : 1);
-      values.get(i).writeTo(out::raw);
+      values.apply(i).writeTo(out::raw);
     }
     out.raw(marks, 2, 1);
     out.endBulk();

@@ -89,9 +89,9 @@ public final class JsonValue implements ObjectValue {
   }
 
   /** The check for what a server has stored before, which may use the reserve of the heap. */
-  static void checkHeap(long heldBytes) {
+  static void checkHeap(long heldBytes, long newBytes) {
     // Only a server that has the JVM to itself sees what has been allocated, but not yet stored.
-    if (!Heap.hasReserveFor(HEADROOM + (HeapTrimmer.isRunning() ? 0 : heldBytes))) {
+    if (!Heap.hasReserveFor(HEADROOM + (HeapTrimmer.isRunning() ? newBytes : heldBytes))) {
       throw StoreFullException.beforeChanges(HEADROOM + heldBytes);
     }
   }

@@ -16,7 +16,7 @@ import io.hydrion.json.JsonKind;
 import io.hydrion.json.JsonOperations;
 import io.hydrion.json.path.JsonPath;
 import io.hydrion.json.path.PathEdit;
-import io.hydrion.json.path.PathMatch;
+import io.hydrion.json.service.JsonCall.Insertion;
 import io.hydrion.json.service.JsonCall.Wanted;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -116,18 +116,23 @@ public final class JsonWriteCommands {
       BinaryOperator<Json> combine) {
     JsonPath path = call.path(argument);
     Json value = call.value(argument + 1);
-    List<PathMatch> matches = document == null ? List.of() : path.find(document, call.budget);
-    if (condition == (matches.isEmpty() ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
+    if (document == null) {
+      if (condition != Condition.IF_PRESENT && !path.isRoot()) {
+        throw new JsonException("new objects must be created at the root");
+      }
+      return condition == Condition.IF_PRESENT ? null : value;
+    }
+    Insertion insertion = new Insertion();
+    PathEdit matches = call.find(document, path, Wanted.ANY, insertion);
+    if (condition == (matches.size() == 0 ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
       return null;
     } else if (path.isRoot()) {
-      return document == null ? value : combine.apply(document, value);
-    } else if (document == null) {
-      throw new JsonException("new objects must be created at the root");
-    } else if (matches.isEmpty()) {
+      return combine.apply(document, value);
+    } else if (matches.size() == 0) {
       return path.create(document, value, call.budget);
     }
-    call.checkInsertion(matches, Wanted.ANY, value);
-    return PathEdit.all(document, matches, call.budget, (i, old) -> combine.apply(old, value));
+    insertion.check(call.request, value);
+    return matches.all((i, old) -> combine.apply(old, value));
   }
 
   private static void setMany(JsonCall call) {
@@ -214,18 +219,16 @@ public final class JsonWriteCommands {
       JsonCall call, Entry entry, Json document, JsonPath path, PathEdit.Change change) {
     int[] count = {0};
     Json successor =
-        PathEdit.outermost(
-            document,
-            path.find(document, call.budget),
-            call.budget,
-            (i, value) -> {
-              Json changed = change.apply(i, value);
-              if (value.equals(changed)) {
-                return value;
-              }
-              count[0]++;
-              return changed;
-            });
+        path.find(document, call.budget)
+            .outermost(
+                (i, value) -> {
+                  Json changed = change.apply(i, value);
+                  if (value.equals(changed)) {
+                    return value;
+                  }
+                  count[0]++;
+                  return changed;
+                });
     call.replace(entry, document, successor);
     call.out.integer(count[0]);
     return successor;
