@@ -1,6 +1,5 @@
 package io.hydrion.json;
 
-
 /**
  * Bounds the time and the memory of one operation. Time is counted in steps, each about as long as
  * it takes to look at a byte. Not thread-safe.

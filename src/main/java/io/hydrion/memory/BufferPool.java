@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Large byte arrays for data in transit, which are reused so that a large value leaves no garbage.
- * An array that is not needed again within two seconds is dropped, and so are all when the heap is
+ * An array that is not needed again within two seconds is dropped, and so are most when the heap is
  * short. Thread-safe; shared by the servers of a process, like the heap.
  */
 public final class BufferPool {
@@ -143,10 +143,16 @@ public final class BufferPool {
     IDLE.values().removeIf(Deque::isEmpty);
   }
 
+  /** Drops idle arrays, the longest first, until at most this many bytes are left. */
+  static synchronized void shrink(long keptBytes) {
+    while (idleBytes > keptBytes) {
+      HeapTrimmer.recordGarbage(IDLE.lastKey());
+      byte[] unused = poll(IDLE.lastKey());
+    }
+  }
+
   /** Drops all idle arrays. */
-  public static synchronized void clear() {
-    HeapTrimmer.recordGarbage(idleBytes);
-    IDLE.clear();
-    idleBytes = 0;
+  public static void clear() {
+    shrink(0);
   }
 }

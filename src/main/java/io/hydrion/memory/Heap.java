@@ -38,6 +38,9 @@ public final class Heap {
 
   private static final long MARGIN_MAX = 256L << 20;
 
+  /** The fraction of a full heap (one nth) that idle buffers keep against ordinary allocations. */
+  private static final int POOL_PARTS = 24;
+
   /** Smaller arrays are covered by the margin. */
   private static final int SMALL = 64 * 1024;
 
@@ -94,7 +97,8 @@ public final class Heap {
     if (fitsBesideGarbage(bytes)) {
       return true;
     }
-    BufferPool.clear();
+    long workingSet = capacity() / POOL_PARTS; // the next requests would allocate it again
+    BufferPool.shrink(bytes > 0 && bytes < workingSet ? workingSet : 0);
     if (heldBytes() + bytes > capacity()) {
       return false;
     }
@@ -107,6 +111,11 @@ public final class Heap {
       return fitsBesideGarbage(bytes);
     }
     return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());
+  }
+
+  /** Whether to allocate what is only convenient: not if that would wait for a cycle. */
+  static boolean canSpare(long bytes) {
+    return !HeapTrimmer.isRunning() || fitsBesideGarbage(bytes);
   }
 
   /** How many bytes would have to be freed for this many to fit. */

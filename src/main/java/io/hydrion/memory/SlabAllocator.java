@@ -68,6 +68,23 @@ public final class SlabAllocator {
   public interface Source {
     /** An array, or null when there is no room; the reserve is for when all else has failed. */
     byte @Nullable [] allocate(int length, boolean usesReserve);
+
+    /** Whether an array that would only be convenient can be had without waiting or displacing. */
+    default boolean canSpare(int length) {
+      return true;
+    }
+  }
+
+  private static final class HeapSource implements Source {
+    @Override
+    public byte @Nullable [] allocate(int length, boolean usesReserve) {
+      return Heap.tryBytes(length, usesReserve);
+    }
+
+    @Override
+    public boolean canSpare(int length) {
+      return Heap.canSpare(length);
+    }
   }
 
   static final class Slab {
@@ -133,7 +150,7 @@ public final class SlabAllocator {
   private volatile boolean isZeroing;
 
   public SlabAllocator() {
-    this(Heap::tryBytes);
+    this(new HeapSource());
   }
 
   public SlabAllocator(Source heap) {
@@ -257,6 +274,9 @@ public final class SlabAllocator {
   }
 
   private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {
+    if (slabBytes > Math.max(SLAB_USUAL, Heap.arrayLength(length)) && !heap.canSpare(slabBytes)) {
+      return null;
+    }
     byte[] array = heap.allocate(slabBytes, usesReserve); // takes long, so without the lock
     synchronized (this) {
       return array == null ? null : cut(addSlab(array, length > SHARED_MAX).first, length);
@@ -490,7 +510,9 @@ public final class SlabAllocator {
       return;
     }
     int bytes = slabBytes(length);
-    if (bestFit(bytes) == null && empty.stream().allMatch(slab -> slab.array.length < length)) {
+    if ((bytes <= SLAB_USUAL || heap.canSpare(bytes))
+        && bestFit(bytes) == null
+        && empty.stream().allMatch(slab -> slab.array.length < length)) {
       isPreparing = true;
       background.execute(() -> prepared(heap.allocate(bytes, false), bytes));
     }

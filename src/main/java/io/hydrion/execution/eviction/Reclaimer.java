@@ -408,8 +408,10 @@ public final class Reclaimer implements DirectReclaim {
       }
       defragmenter.request(Effort.URGENT);
     }
-    wasShort = true;
-    return false;
+    BufferPool.clear();
+    boolean hasRoom = Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes));
+    wasShort |= !hasRoom;
+    return hasRoom;
   }
 
   @Override

@@ -200,13 +200,15 @@ final class QueryBuffer {
     boolean mayEvict = mayWait && !isExempt;
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
     byte[] larger = BufferPool.reuse(whole);
+    boolean isWhole = larger != null;
+    larger = isWhole ? larger : BufferPool.reuse(size);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
     if (larger == null && mayEvict && whole < backend.context().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(worker, size);
     }
     // One that will not wait again counts in full, or its room would be promised to others too.
     boolean isReserved = isExempt || (hasAsked && whole < LargeRequests.LARGE_BYTES);
-    session.buffers().queryCapacity = larger == null && !isReserved ? size : whole;
+    session.buffers().queryCapacity = !isWhole && !isReserved ? size : whole;
     clients.update(session);
     if (session.isCutOff()) {
       return null;
