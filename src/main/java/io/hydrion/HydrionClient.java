@@ -8,6 +8,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -75,7 +76,11 @@ public final class HydrionClient implements AutoCloseable {
     if (closed || connection.session().isClosing()) {
       throw new IllegalStateException("the client is closed");
     }
-    Object reply = reply(run(encode(arguments)));
+    ByteBuffer request = encode(arguments);
+    Result replies = run(request);
+    BufferPool.release(request.array());
+    Object reply = reply(new RespReader(replies.array(), replies.length()));
+    BufferPool.release(replies.array());
     if (reply instanceof RespReader.ReplyError error) {
       throw refusal(error.message(), arguments);
     }
@@ -103,7 +108,7 @@ public final class HydrionClient implements AutoCloseable {
         reply, operation.toUpperCase(Locale.ROOT), hasKey ? keys.getFirst() : null);
   }
 
-  private byte[] encode(byte[][] arguments) {
+  private ByteBuffer encode(byte[][] arguments) {
     long length = headerLength(arguments.length);
     for (byte[] argument : arguments) {
       length += headerLength(argument.length) + argument.length + 2L;
@@ -111,7 +116,7 @@ public final class HydrionClient implements AutoCloseable {
     byte[] request =
         length > Integer.MAX_VALUE - 64 || !backend.reclaimer().makeRoomOnHeap(worker, length)
             ? null
-            : BufferPool.tryAllocate((int) length);
+            : BufferPool.tryTake((int) length);
     if (request == null) {
       throw refusal(Errors.OUT_OF_MEMORY, arguments);
     }
@@ -122,7 +127,7 @@ public final class HydrionClient implements AutoCloseable {
           .put((byte) '\r')
           .put((byte) '\n');
     }
-    return request;
+    return to;
   }
 
   private static int headerLength(int count) {
@@ -133,8 +138,7 @@ public final class HydrionClient implements AutoCloseable {
    * Separates the reply from the command's other output, which becomes messages: earlier push
    * messages, and confirmations of a command with several.
    */
-  private @Nullable Object reply(byte[] bytes) {
-    RespReader reader = new RespReader(bytes, bytes.length);
+  private @Nullable Object reply(RespReader reader) {
     Object reply = null;
     boolean found = false;
     Object push = null;
@@ -158,8 +162,8 @@ public final class HydrionClient implements AutoCloseable {
   }
 
   /** Runs a command on this thread, and waits for its reply. */
-  private byte[] run(byte[] request) {
-    CompletableFuture<byte[]> result = connection.call(request);
+  private Result run(ByteBuffer request) {
+    CompletableFuture<Result> result = connection.call(request.array(), request.position());
     if (!result.isDone()) {
       result.whenComplete((reply, failure) -> tasks.add(() -> {}));
     }

@@ -879,8 +879,11 @@ public final class Request implements Arguments {
       copyLengths[i] = other == null ? length(i) : other.length;
       size += copyLengths[i];
     }
-    // An array from the pool may be twice as long, which would not be counted.
-    byte[] copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.tryTake(size);
+    // Any array from the pool may be twice as long, which would not be counted.
+    byte[] copy = BufferPool.reuse(size, size + size / 8L);
+    if (copy == null) {
+      copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.tryTake(size);
+    }
     if (copy == null) {
       throw StoreFullException.beforeChanges(size);
     }

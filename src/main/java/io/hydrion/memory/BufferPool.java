@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BufferPool {
   /** Shorter arrays are not pooled. */
-  private static final int POOLED_MIN = 16 * 1024;
+  public static final int POOLED_MIN = 16 * 1024;
 
   private static final long IDLE_NS_MAX = 2_000_000_000;
 
@@ -56,7 +56,7 @@ public final class BufferPool {
   private static synchronized void dropSuperseded(int length) {
     Integer shorter = IDLE.lowerKey(length);
     if (shorter != null && shorter > length / 2) {
-      byte[] unused = poll(shorter);
+      drop(shorter);
     }
   }
 
@@ -82,12 +82,21 @@ public final class BufferPool {
    * An idle array of at least this length and at most about twice that; null when there is none.
    */
   public static byte @Nullable [] reuse(int length) {
-    return length < POOLED_MIN ? null : poll(length);
+    return reuse(length, 2L * rounded(length) + 1);
   }
 
-  private static synchronized byte @Nullable [] poll(int length) {
+  /** As above, with another maximum length. */
+  public static byte @Nullable [] reuse(int length, long lengthMax) {
+    return length < POOLED_MIN ? null : poll(length, lengthMax);
+  }
+
+  private static void drop(int length) {
+    byte[] unused = poll(length, length);
+  }
+
+  private static synchronized byte @Nullable [] poll(int length, long lengthMax) {
     Map.Entry<Integer, Deque<Idle>> fitting = IDLE.ceilingEntry(length);
-    if (fitting == null || fitting.getKey() / 2 > rounded(length)) {
+    if (fitting == null || fitting.getKey() > lengthMax) {
       return null;
     }
     Idle idle = fitting.getValue().removeLast();
@@ -128,7 +137,7 @@ public final class BufferPool {
         .addLast(new Idle(new SoftReference<>(array), array.length, System.nanoTime()));
     idleBytes += array.length;
     while (idleBytes - IDLE.lastKey() > IDLE_BYTES_MAX) {
-      byte[] unused = poll(IDLE.firstKey());
+      drop(IDLE.firstKey());
     }
   }
 
@@ -147,7 +156,7 @@ public final class BufferPool {
   static synchronized void shrink(long keptBytes) {
     while (idleBytes > keptBytes) {
       HeapTrimmer.recordGarbage(IDLE.lastKey());
-      byte[] unused = poll(IDLE.lastKey());
+      drop(IDLE.lastKey());
     }
   }
 

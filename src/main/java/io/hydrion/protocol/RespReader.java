@@ -1,6 +1,7 @@
 package io.hydrion.protocol;
 
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -19,6 +20,7 @@ public final class RespReader {
   private final byte[] bytes;
   private final int end;
   private int at;
+  private boolean hasViews;
 
   public RespReader(byte[] bytes, int length) {
     this.bytes = bytes;
@@ -32,6 +34,12 @@ public final class RespReader {
   /** Whether the next item is a RESP3 push, which is not the reply to a command. */
   public boolean isPush() {
     return bytes[at] == '>';
+  }
+
+  /** Makes bulk strings views of the array, as {@link ByteBuffer}s, instead of copies. */
+  public RespReader withViews() {
+    hasViews = true;
+    return this;
   }
 
   /** The next reply. */
@@ -85,13 +93,15 @@ public final class RespReader {
     return value;
   }
 
-  private byte @Nullable [] string(char type) {
+  private @Nullable Object string(char type) {
     int length = count();
     if (length < 0) {
       return null;
     }
-    byte[] value = bulk(length);
-    return type == '=' ? Bytes.copy(value, 4, length - 4) : value;
+    int start = at + (type == '=' ? 4 : 0);
+    int size = at + length - start;
+    at += length + 2;
+    return hasViews ? ByteBuffer.wrap(bytes, start, size) : Bytes.copy(bytes, start, size);
   }
 
   private @Nullable List<@Nullable Object> list() {

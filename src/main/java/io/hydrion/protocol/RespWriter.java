@@ -1,5 +1,6 @@
 package io.hydrion.protocol;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
@@ -125,6 +126,7 @@ public final class RespWriter {
   public void clear() {
     length = 0;
     if (buffer.length > KEPT_MAX) {
+      BufferPool.release(buffer);
       buffer = new byte[INITIAL];
     }
   }
@@ -196,7 +198,7 @@ public final class RespWriter {
     }
     long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
     long doubled = Math.min(buffer.length * 2L, most);
-    byte[] grown = needed > most ? null : Heap.tryBytes((int) Math.max(doubled, needed));
+    byte[] grown = needed > most ? null : tryTake((int) Math.max(doubled, needed), most);
     if (grown != null) {
       System.arraycopy(buffer, 0, grown, 0, length);
       buffer = grown;
@@ -207,6 +209,11 @@ public final class RespWriter {
       throw new ReplyTooLargeException();
     }
     return grown != null;
+  }
+
+  private static byte @Nullable [] tryTake(int size, long most) {
+    byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
+    return idle != null ? idle : Heap.tryBytes(size);
   }
 
   public void ok() {

@@ -14,6 +14,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -22,7 +23,6 @@ import io.hydrion.session.Session;
 import io.hydrion.store.NamedStore;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the commands that a script calls. Belongs to a {@link LuaHost}. */
@@ -83,6 +83,7 @@ final class CommandCaller {
     run = null;
     out.clear();
     if (bytes.length > KEPT_MAX) {
+      BufferPool.release(bytes);
       bytes = new byte[256];
     }
   }
@@ -263,7 +264,12 @@ final class CommandCaller {
     if (bytes.length - end < more) {
       long wanted = Math.max((long) end + more, 2L * bytes.length);
       lua.reserve(wanted);
-      bytes = Arrays.copyOf(bytes, (int) Math.min(wanted, Integer.MAX_VALUE - 16));
+      int length = (int) Math.min(wanted, Integer.MAX_VALUE - 16);
+      byte[] idle = BufferPool.reuse(length);
+      byte[] grown = idle != null ? idle : new byte[length];
+      System.arraycopy(bytes, 0, grown, 0, end);
+      BufferPool.release(bytes);
+      bytes = grown;
     }
   }
 }

@@ -1,10 +1,13 @@
 package io.hydrion.server;
 
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.PendingReplies;
@@ -52,6 +55,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Up to this size, replies are not counted as the client's memory. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
+  /** Room after a large value, for the rest of its reply. */
+  private static final int TRAILING_BYTES = 120;
+
   private final Backend backend;
   private final AppendLogService durability;
   private final Worker worker;
@@ -73,11 +79,21 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private volatile long heldBytes;
   private volatile boolean lacksMemory;
 
+  /**
+   * Replies in the first bytes of an array, which the caller may give to the {@link BufferPool}.
+   */
+  @SuppressWarnings("ArrayRecordComponent")
+  public record Result(byte[] array, int length) {
+    private byte[] toBytes() {
+      return array.length == length ? array : Bytes.copy(array, 0, length);
+    }
+  }
+
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
     final byte[] request;
     final int length;
-    final CompletableFuture<byte[]> result = new CompletableFuture<>();
+    final CompletableFuture<Result> result = new CompletableFuture<>();
     byte[] replies = Bytes.EMPTY;
     int repliesLength;
     int at;
@@ -153,11 +169,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    *     an {@link IllegalStateException} when the connection is closed before the commands have run
    */
   public CompletableFuture<byte[]> call(byte[] request) {
-    return call(request, request.length);
+    return call(request, request.length).thenApply(Result::toBytes);
   }
 
-  /** As above, for the first bytes of an array. */
-  public CompletableFuture<byte[]> call(byte[] request, int length) {
+  /** As above, for the first bytes of an array, and without a copy of the replies. */
+  public CompletableFuture<Result> call(byte[] request, int length) {
     Call call = new Call(request, length);
     executor.execute(
         () -> {
@@ -189,14 +205,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private boolean run(Call call) {
     RespWriter out = worker.out();
     out.clear();
-    out.setSink(
-        repliesMax == 0
-            ? null
-            : (bytes, length) -> take(call, bytes, length, worker.takePendingReplies()));
+    out.setSink(repliesMax == 0 ? null : new Sink(call));
     byte[] request = call.request;
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
     call.position = Math.max(call.position, worker.effects().takePosition());
-    take(call, out.bytes(), out.length(), worker.takePendingReplies());
+    append(call, out.bytes(), 0, out.length(), worker.takePendingReplies());
     out.clear();
     out.setSink(null);
     isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
@@ -205,8 +218,35 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     return !isHalted && !isTimeSliceOver;
   }
 
-  /** Takes replies to a call. */
-  private void take(Call call, byte[] bytes, int length, @Nullable PendingReplies pending) {
+  private final class Sink implements ReplySink {
+    private final Call call;
+
+    Sink(Call call) {
+      this.call = call;
+    }
+
+    @Override
+    public void take(byte[] bytes, int length) {
+      append(call, bytes, 0, length, worker.takePendingReplies());
+    }
+
+    @Override
+    public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+      CommandSpec command = worker.running();
+      if (command == null
+          || !command.has(CommandFlags.READONLY)
+          || backend.context().flags().holdsReplies()) {
+        return false;
+      }
+      take(bytes, length);
+      append(call, value, offset, valueLength, null);
+      return true;
+    }
+  }
+
+  /** Adds replies to a call. */
+  private void append(
+      Call call, byte[] bytes, int offset, int length, @Nullable PendingReplies pending) {
     long needed = (long) call.repliesLength + length;
     if (pending != null) {
       if (call.pendingReplies == null) {
@@ -228,24 +268,28 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
     long grown =
         Math.max(
-            needed,
+            needed + (length > UNCOUNTED_MAX && repliesMax != 0 ? TRAILING_BYTES : 0),
             Math.min(
                 2L * call.replies.length, repliesMax == 0 ? Integer.MAX_VALUE - 128 : repliesMax));
     if (needed <= call.replies.length || resize(call, Math.toIntExact(grown))) {
-      System.arraycopy(bytes, 0, call.replies, call.repliesLength, length);
+      System.arraycopy(bytes, offset, call.replies, call.repliesLength, length);
       call.repliesLength += length;
     }
   }
 
   /** Moves a call's replies to an array of this length; closes a limited client without room. */
   private boolean resize(Call call, int length) {
-    byte[] array = repliesMax == 0 ? new byte[length] : BufferPool.tryAllocate(length);
+    byte[] array = BufferPool.reuse(length);
+    if (array == null) {
+      array = repliesMax == 0 ? new byte[length] : BufferPool.tryTake(length);
+    }
     if (array == null) {
       lacksMemory = true;
       session.cutOff();
       return false;
     }
     System.arraycopy(call.replies, 0, array, 0, call.repliesLength);
+    BufferPool.release(call.replies);
     call.replies = array;
     return true;
   }
@@ -253,10 +297,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
     repliesBytes = 0;
-    if (call.replies.length > call.repliesLength && !session.isCutOff()) {
-      boolean unused = resize(call, call.repliesLength);
-    }
-    byte[] replies = call.replies;
+    Result replies = new Result(call.replies, call.repliesLength);
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && replies.length == 0)) {
       fail(call);
@@ -269,11 +310,16 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
           .await(
               pending,
               isConfirmed ->
-                  completeWhenLogged(call, isConfirmed ? replies : pending.refuse(replies)));
+                  completeWhenLogged(call, isConfirmed ? replies : refuse(pending, replies)));
     }
   }
 
-  private void completeWhenLogged(Call call, byte[] replies) {
+  private static Result refuse(PendingReplies pending, Result replies) {
+    byte[] refused = pending.refuse(replies.toBytes());
+    return new Result(refused, refused.length);
+  }
+
+  private void completeWhenLogged(Call call, Result replies) {
     if (call.position == 0
         || durability.whenAcknowledged(call.position, new Acknowledgement(call, replies))) {
       call.result.complete(replies);
@@ -284,7 +330,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     call.result.completeExceptionally(new IllegalStateException("the client has been closed"));
   }
 
-  private record Acknowledgement(Call call, byte[] replies) implements LogWaiter {
+  private record Acknowledgement(Call call, Result replies) implements LogWaiter {
     @Override
     public void reached(long position) {
       call.result.complete(replies);
@@ -335,7 +381,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private synchronized void takeServed(Call call) {
     if (served != null) {
       servedBytes = 0;
-      take(call, served, served.length, servedUnconfirmed);
+      append(call, served, 0, served.length, servedUnconfirmed);
       call.position = Math.max(call.position, servedPosition);
       served = null;
       servedPosition = 0;

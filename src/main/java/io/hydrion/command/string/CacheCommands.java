@@ -81,6 +81,7 @@ public final class CacheCommands {
       Effects effect =
           request.effect(6).word("RESTORE").argument(request, 1).number(expires ? expireAt : 0);
       effect.bytes(payload.array(), 0, payload.size()).word("REPLACE").word("ABSTTL");
+      payload.release();
     }
     out.ok();
   }

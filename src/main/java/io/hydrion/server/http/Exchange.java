@@ -1,21 +1,30 @@
 package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
+import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.LogTags;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
+import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.session.ClientMemory;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
+import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.http.HttpVersion;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -204,6 +213,17 @@ public final class Exchange {
         });
   }
 
+  /** As {@link #body}, without a copy: the buffer is valid only until the consumer returns. */
+  public void borrowBody(Consumer<OutputBuffer> then) {
+    appendBody(
+        new OutputBuffer(0),
+        body -> {
+          requireRoom(body.length());
+          then.accept(body);
+          body.release();
+        });
+  }
+
   /** As {@link #body}, for a JSON object. */
   public void json(JsonBody kind, Consumer<JsonNode> then) {
     body(
@@ -281,34 +301,43 @@ public final class Exchange {
 
   // ---- commands
 
-  /** Runs commands, and passes the replies on. */
-  public void run(OutputBuffer commands, Consumer<byte[]> then) {
+  /**
+   * Runs commands, whose buffer it takes over. The replies are valid until the consumer returns.
+   */
+  public void run(OutputBuffer commands, Consumer<OutputBuffer> then) {
     holdInput(commands == received ? 0 : commands.array().length);
     isRunning = true;
     session
         .call(commands.array(), commands.length())
         .whenComplete(
-            (replies, failure) -> connection.execute(() -> finish(replies, failure, then)));
+            (replies, failure) ->
+                connection.execute(() -> finish(commands, replies, failure, then)));
   }
 
   private void finish(
-      byte @Nullable [] replies, @Nullable Throwable failure, Consumer<byte[]> then) {
+      OutputBuffer commands,
+      @Nullable Result result,
+      @Nullable Throwable failure,
+      Consumer<OutputBuffer> then) {
     isRunning = false;
     if (context.response().closed()) {
       return;
     }
     guard(
         () -> {
-          if (replies == null) {
+          if (result == null) {
             throw closed(failure);
           }
+          commands.release();
+          OutputBuffer replies = new OutputBuffer(result.array(), result.length());
           // Counted while they are converted, unless sending has ended that already.
-          int counted = replies.length > PROGRESS_BYTES ? replies.length : 0;
+          int counted = replies.length() > PROGRESS_BYTES ? replies.length() : 0;
           holdInput(counted);
           try {
-            requireRoomForResponse(replies.length);
+            requireRoomForResponse(replies.length());
             then.accept(replies);
           } finally {
+            replies.release();
             holdInput(-Math.min(counted, inputBytes));
           }
         });
@@ -336,14 +365,35 @@ public final class Exchange {
   // ---- the response
 
   public void respond(int status, String contentType, Buffer body) {
-    HttpServerResponse response =
-        context.response().setStatusCode(status).putHeader("content-type", contentType);
-    send(body, response::end);
+    send(body, head(status, contentType)::end);
+  }
+
+  /** Responds with a range of a buffer, which it takes over. */
+  public void respond(int status, String contentType, OutputBuffer body, int offset, int length) {
+    byte[] array = body.detach();
+    Buffer bytes = BufferInternal.buffer(Unpooled.wrappedBuffer(array, offset, length));
+    if (array.length < BufferPool.POOLED_MIN) {
+      respond(status, contentType, bytes);
+      return;
+    }
+    HttpServerResponse response = head(status, contentType);
+    // Netty mostly copies it at once. A slow reader must not keep it alive beside that copy.
+    WeakReference<byte[]> lent = new WeakReference<>(array);
+    Handler<Void> recycle = sent -> BufferPool.release(requireNonNullElse(lent.get(), Bytes.EMPTY));
+    boolean isKept = request().version() == HttpVersion.HTTP_2;
+    send(bytes, isKept ? array.length : length, all -> response.end(all).onSuccess(recycle));
+  }
+
+  private HttpServerResponse head(int status, String contentType) {
+    return context.response().setStatusCode(status).putHeader("content-type", contentType);
   }
 
   /** Sends bytes, which count as the client's memory until they have been sent. */
   public void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
-    int length = bytes.length();
+    send(bytes, bytes.length(), sender);
+  }
+
+  private void send(Buffer bytes, int length, Function<Buffer, Future<Void>> sender) {
     ConnectionMemory memory = connection.memory();
     holdInput(-inputBytes);
     if (length > PROGRESS_BYTES) {
@@ -366,6 +416,6 @@ public final class Exchange {
   }
 
   public void respondJson(int status, OutputBuffer body) {
-    respond(status, "application/json", body.toBuffer());
+    respond(status, "application/json", body, 0, body.length());
   }
 }

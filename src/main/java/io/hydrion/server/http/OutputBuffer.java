@@ -1,6 +1,7 @@
 package io.hydrion.server.http;
 
 import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.buffer.Buffer;
@@ -16,7 +17,7 @@ public final class OutputBuffer {
   private static final byte[] REPLACEMENT = {(byte) 0xef, (byte) 0xbf, (byte) 0xbd};
 
   /** A multiple of three, which needs no padding. */
-  private static final int BASE64_PIECE = 48 * 1024;
+  private static final int BASE64_PIECE = 3 * 1024;
 
   private byte[] bytes;
   private int length;
@@ -24,6 +25,24 @@ public final class OutputBuffer {
   public OutputBuffer(int capacity) {
     bytes = Bytes.EMPTY;
     reserve(capacity);
+  }
+
+  /** Takes over an array whose first bytes have been written. */
+  OutputBuffer(byte[] array, int length) {
+    bytes = array;
+    this.length = length;
+  }
+
+  /** Reads the replies that it holds. */
+  public RespReader reader() {
+    return new RespReader(bytes, length);
+  }
+
+  /** Ends the use, and hands the array over. */
+  byte[] detach() {
+    byte[] array = bytes;
+    bytes = Bytes.EMPTY;
+    return array;
   }
 
   public int length() {
@@ -147,9 +166,13 @@ public final class OutputBuffer {
   public OutputBuffer base64(byte[] a, int off, int len) {
     reserve((len + 2L) / 3 * 4 + 2);
     add('"');
+    byte[] piece = Bytes.EMPTY;
+    byte[] encoded = new byte[(Math.min(BASE64_PIECE, len) + 2) / 3 * 4];
     for (int done = 0; done < len; done += BASE64_PIECE) {
       int count = Math.min(BASE64_PIECE, len - done);
-      add(Base64.getEncoder().encode(Bytes.copy(a, off + done, count)));
+      piece = piece.length == count ? piece : new byte[count];
+      System.arraycopy(a, off + done, piece, 0, count);
+      add(encoded, 0, Base64.getEncoder().encode(piece, encoded));
     }
     return add('"');
   }

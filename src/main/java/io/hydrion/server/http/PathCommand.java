@@ -19,16 +19,17 @@ public final class PathCommand {
    *
    * @param path starts with a slash; percent-encoded, as is the query
    */
-  public static OutputBuffer parse(String path, @Nullable String query, byte[] body) {
+  public static OutputBuffer parse(String path, @Nullable String query, OutputBuffer body) {
     PathCommand parsed = new PathCommand();
-    if (body.length > 0) { // so that a large buffer need not grow for the last few bytes
+    if (body.length() > 0) { // so that a large buffer need not grow for the last few bytes
       parsed.command.resize(
-          body.length + 8L * (path.length() + (query == null ? 0 : query.length()) + 8));
+          body.length() + 8L * (path.length() + (query == null ? 0 : query.length()) + 8));
     }
     int start = parsed.command.beginArray();
     parsed.addSplit(path.substring(1), '/');
-    if (body.length > 0) {
-      parsed.add(body);
+    if (body.length() > 0) {
+      parsed.command.bulk(body.array(), 0, body.length());
+      parsed.count++;
     }
     if (query != null) {
       parsed.addQuery(query);

@@ -100,15 +100,27 @@ public final class RdbOutput {
     int from = length;
     long needed = (long) from + n + FIRST; // what follows a long string must not double the array
     long wanted = Math.max(needed, Math.min(2L * a.length, (long) a.length + (64 << 20)));
-    byte[] larger =
-        wanted <= KEPT_MAX
-            ? new byte[(int) wanted] // a snapshot cannot do without
-            : wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : tryTake((int) wanted);
     if (larger == null) {
       throw StoreFullException.beforeChanges(wanted);
     }
     System.arraycopy(a, 0, larger, 0, from);
     a = larger;
+  }
+
+  private static byte @Nullable [] tryTake(int length) {
+    byte[] idle = BufferPool.reuse(length, length + length / 8L);
+    if (idle != null) {
+      return idle;
+    }
+    // A snapshot cannot do without a short one.
+    return length <= KEPT_MAX ? new byte[length] : BufferPool.tryAllocate(length);
+  }
+
+  /** Ends the use, so that a large array can be reused. */
+  public void release() {
+    a = BufferPool.release(a);
+    length = 0;
   }
 
   public void u8(int b) {

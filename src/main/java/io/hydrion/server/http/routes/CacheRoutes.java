@@ -1,18 +1,19 @@
 package io.hydrion.server.http.routes;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
 import io.hydrion.util.Bytes;
-import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
@@ -57,26 +58,30 @@ public final class CacheRoutes implements Routes {
   private void get(RoutingContext context) {
     byte[] key = key(context.request());
     Exchange exchange = Exchange.begin(context, gateway);
-    run(
-        exchange,
-        command("CACHE.GET", 2, key),
-        reply -> {
-          if (!(reply instanceof List<?> replies && replies.get(0) instanceof byte[] document)) {
-            throw new HttpException(404, "ERR no such key");
-          }
-          HttpServerResponse response = context.response();
-          if (replies.get(2) instanceof Long millis && millis >= 0) {
-            response.putHeader("x-ttl", Long.toString((millis + 999) / 1000));
-          }
-          response.putHeader("x-content-type-options", "nosniff");
-          // A page in this server's origin could run any command.
-          response.putHeader("content-security-policy", "sandbox");
-          String type = replies.get(1) instanceof byte[] known ? Bytes.string(known) : BINARY;
-          exchange.respond(
-              200,
-              TYPE.matcher(type).matches() ? type : BINARY,
-              BufferInternal.buffer(Unpooled.wrappedBuffer(document)));
-        });
+    OutputBuffer command = command("CACHE.GET", 2, key);
+    StoreRoutes.inStore(exchange, () -> exchange.run(command, reply -> respond(exchange, reply)));
+  }
+
+  private static void respond(Exchange exchange, OutputBuffer reply) {
+    if (!(StoreRoutes.checked(reply.reader().withViews()) instanceof List<?> replies
+        && replies.get(0) instanceof ByteBuffer document)) {
+      throw new HttpException(404, "ERR no such key");
+    }
+    HttpServerResponse response = exchange.request().response();
+    if (replies.get(2) instanceof Long millis && millis >= 0) {
+      response.putHeader("x-ttl", Long.toString((millis + 999) / 1000));
+    }
+    response.putHeader("x-content-type-options", "nosniff");
+    // A page in this server's origin could run any command.
+    response.putHeader("content-security-policy", "sandbox");
+    String type =
+        replies.get(1) instanceof ByteBuffer known ? ISO_8859_1.decode(known).toString() : BINARY;
+    exchange.respond(
+        200,
+        TYPE.matcher(type).matches() ? type : BINARY,
+        reply,
+        document.position(),
+        document.remaining());
   }
 
   private void put(RoutingContext context) {
@@ -152,15 +157,6 @@ public final class CacheRoutes implements Routes {
   /** Runs a command in the store that the request names, and passes on its reply. */
   private static void run(
       Exchange exchange, OutputBuffer command, Consumer<@Nullable Object> then) {
-    String store = exchange.request().getParam("store");
-    if (store == null) {
-      StoreRoutes.run(exchange, command, then);
-      return;
-    }
-    // Not in one pipeline: if SELECT fails, the command would run in database 0.
-    StoreRoutes.run(
-        exchange,
-        new OutputBuffer(64).command("SELECT", store),
-        selected -> StoreRoutes.run(exchange, command, then));
+    StoreRoutes.inStore(exchange, () -> StoreRoutes.run(exchange, command, then));
   }
 }

@@ -42,7 +42,7 @@ public final class ClusterRoutes implements Routes {
     exchange.run(
         new OutputBuffer(64).command("CLUSTER", "INFO").command("CLUSTER", "NODES"),
         replies -> { // they only tell whether the client may see all this
-          RespReader reader = new RespReader(replies, replies.length);
+          RespReader reader = replies.reader();
           while (reader.hasNext()) {
             if (reader.next() instanceof RespReader.ReplyError error) {
               throw new HttpException(HttpErrors.status(error.message()), error.message());

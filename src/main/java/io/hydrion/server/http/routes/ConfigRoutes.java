@@ -33,12 +33,10 @@ public final class ConfigRoutes implements Routes {
         command(),
         reply -> {
           check(reply);
-          int from = Bytes.indexOf(reply, 0, reply.length, '\n') + 1;
-          if (reply[1] == '-') {
+          if (!(reply.reader().next() instanceof byte[] json)) {
             throw new HttpException(404, "ERR the nodes have no cluster-file");
           }
-          exchange.respond(
-              200, JSON, Buffer.buffer(Bytes.copy(reply, from, reply.length - from - 2)));
+          exchange.respond(200, JSON, Buffer.buffer(json));
         });
   }
 
@@ -54,7 +52,7 @@ public final class ConfigRoutes implements Routes {
                 }));
   }
 
-  private static void check(byte[] reply) {
+  private static void check(OutputBuffer reply) {
     JsonReplyWriter writer = new JsonReplyWriter(reply, new OutputBuffer(64), false);
     if (writer.isError()) {
       String error = writer.error();

@@ -15,18 +15,14 @@ final class JsonCommandParser {
   private static final int ARGUMENTS_MAX = 1_000_000;
 
   private final byte[] json;
+  private final int length;
   private final OutputBuffer commands;
   private int at;
   private int arguments;
 
-  private JsonCommandParser(byte[] json) {
-    this.json = json;
-    commands = new OutputBuffer(json.length + 64);
-  }
-
   /** Parses one command, an array. */
-  static OutputBuffer command(byte[] json) {
-    JsonCommandParser parser = new JsonCommandParser(json);
+  static OutputBuffer command(OutputBuffer json) {
+    JsonCommandParser parser = new JsonCommandParser(json, new OutputBuffer(json.length() + 64));
     parser.command();
     parser.end();
     return parser.commands;
@@ -38,7 +34,7 @@ final class JsonCommandParser {
    * @param commands what precedes them
    * @return how many there are
    */
-  static int commands(byte[] json, OutputBuffer commands, boolean isTransaction) {
+  static int commands(OutputBuffer json, OutputBuffer commands, boolean isTransaction) {
     JsonCommandParser parser = new JsonCommandParser(json, commands);
     int count = 0;
     parser.expect('[');
@@ -55,8 +51,9 @@ final class JsonCommandParser {
     return count;
   }
 
-  private JsonCommandParser(byte[] json, OutputBuffer commands) {
-    this.json = json;
+  private JsonCommandParser(OutputBuffer json, OutputBuffer commands) {
+    this.json = json.array();
+    length = json.length();
     this.commands = commands;
   }
 
@@ -93,31 +90,32 @@ final class JsonCommandParser {
   private void string() {
     int start = at;
     skipPlain();
-    if (at < json.length && json[at] == '"') {
+    if (at < length && json[at] == '"') {
       commands.bulk(json, start, at++ - start);
       return;
     }
-    OutputBuffer text = new OutputBuffer(2 * (at - start) + 64).add(json, start, at - start);
-    while (at < json.length && json[at] != '"') {
+    int text = commands.beginBulk();
+    commands.add(json, start, at - start);
+    while (at < length && json[at] != '"') {
       if (json[at] != '\\') {
         throw expected("no control character in a string");
       }
       at++;
-      escape(text);
+      escape();
       int from = at;
       skipPlain();
-      text.add(json, from, at - from);
+      commands.add(json, from, at - from);
     }
-    if (at == json.length) {
+    if (at == length) {
       throw expected("the end of a string");
     }
     at++;
-    commands.bulk(text.toBytes());
+    commands.endBulk(text);
   }
 
   /** Skips characters that stand for themselves. */
   private void skipPlain() {
-    while (at < json.length && isPlain(json[at])) {
+    while (at < length && isPlain(json[at])) {
       at++;
     }
   }
@@ -126,30 +124,30 @@ final class JsonCommandParser {
     return b != '"' && b != '\\' && (b < 0 || b >= ' ');
   }
 
-  private void escape(OutputBuffer text) {
-    char escape = at < json.length ? (char) json[at++] : END;
+  private void escape() {
+    char escape = at < length ? (char) json[at++] : END;
     switch (escape) {
-      case '"', '\\', '/' -> text.add(escape);
-      case 'b' -> text.add('\b');
-      case 'f' -> text.add('\f');
-      case 'n' -> text.add('\n');
-      case 'r' -> text.add('\r');
-      case 't' -> text.add('\t');
-      case 'u' -> unicode(text);
+      case '"', '\\', '/' -> commands.add(escape);
+      case 'b' -> commands.add('\b');
+      case 'f' -> commands.add('\f');
+      case 'n' -> commands.add('\n');
+      case 'r' -> commands.add('\r');
+      case 't' -> commands.add('\t');
+      case 'u' -> unicode();
       default -> throw expected("an escape that JSON has");
     }
   }
 
   /** Half a surrogate pair becomes U+FFFD. */
-  private void unicode(OutputBuffer text) {
+  private void unicode() {
     char first = hex();
     if (!Character.isSurrogate(first)) {
-      text.add(Bytes.utf8(String.valueOf(first)));
+      commands.add(Bytes.utf8(String.valueOf(first)));
       return;
     }
     boolean isPair =
         Character.isHighSurrogate(first)
-            && at + 6 <= json.length
+            && at + 6 <= length
             && json[at] == '\\'
             && json[at + 1] == 'u';
     if (isPair) {
@@ -157,18 +155,18 @@ final class JsonCommandParser {
       at += 2;
       char second = hex();
       if (Character.isLowSurrogate(second)) {
-        text.add(Bytes.utf8(new String(new char[] {first, second})));
+        commands.add(Bytes.utf8(new String(new char[] {first, second})));
         return;
       }
       at = back;
     }
-    text.add(Bytes.utf8("\ufffd"));
+    commands.add(Bytes.utf8("\ufffd"));
   }
 
   private char hex() {
     int value = 0;
     for (int i = 0; i < 4; i++) {
-      int digit = at < json.length ? Character.digit(json[at], 16) : -1;
+      int digit = at < length ? Character.digit(json[at], 16) : -1;
       if (digit < 0) {
         throw expected("four hexadecimal digits");
       }
@@ -184,18 +182,18 @@ final class JsonCommandParser {
   private void number() {
     int start = at;
     at += json[at] == '-' ? 1 : 0;
-    if (at < json.length && json[at] == '0') {
+    if (at < length && json[at] == '0') {
       at++;
     } else {
       digits();
     }
-    if (at < json.length && json[at] == '.') {
+    if (at < length && json[at] == '.') {
       at++;
       digits();
     }
-    if (at < json.length && (json[at] | 0x20) == 'e') {
+    if (at < length && (json[at] | 0x20) == 'e') {
       at++;
-      at += at < json.length && (json[at] == '+' || json[at] == '-') ? 1 : 0;
+      at += at < length && (json[at] == '+' || json[at] == '-') ? 1 : 0;
       digits();
     }
     commands.bulk(json, start, at - start);
@@ -203,7 +201,7 @@ final class JsonCommandParser {
 
   private void digits() {
     int start = at;
-    while (at < json.length && isDigit((char) json[at])) {
+    while (at < length && isDigit((char) json[at])) {
       at++;
     }
     if (at == start) {
@@ -216,8 +214,7 @@ final class JsonCommandParser {
   }
 
   private boolean word(String word) {
-    if (json.length - at < word.length()
-        || !Bytes.equal(json, at, Bytes.of(word), 0, word.length())) {
+    if (length - at < word.length() || !Bytes.equal(json, at, Bytes.of(word), 0, word.length())) {
       return false;
     }
     commands.bulk(json, at, word.length());
@@ -229,7 +226,7 @@ final class JsonCommandParser {
 
   /** The next character after white space; NUL at the end. */
   private char peek() {
-    while (at < json.length) {
+    while (at < length) {
       byte b = json[at];
       if (b != ' ' && b != '\n' && b != '\r' && b != '\t') {
         return (char) b;
@@ -252,7 +249,7 @@ final class JsonCommandParser {
   }
 
   private void end() {
-    if (peek() != END || at < json.length) {
+    if (peek() != END || at < length) {
       throw expected("nothing more");
     }
   }

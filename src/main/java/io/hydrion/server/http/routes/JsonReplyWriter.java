@@ -10,6 +10,7 @@ import java.util.Arrays;
  */
 final class JsonReplyWriter {
   private final byte[] replies;
+  private final int length;
   private final OutputBuffer out;
   private final boolean isBase64;
   private int at;
@@ -23,14 +24,15 @@ final class JsonReplyWriter {
    * @param replies whole replies
    * @param isBase64 whether strings are encoded in Base64; a status OK never is
    */
-  JsonReplyWriter(byte[] replies, OutputBuffer out, boolean isBase64) {
-    this.replies = replies;
+  JsonReplyWriter(OutputBuffer replies, OutputBuffer out, boolean isBase64) {
+    this.replies = replies.array();
+    length = replies.length();
     this.out = out;
     this.isBase64 = isBase64;
   }
 
   boolean hasNext() {
-    return at < replies.length;
+    return at < length;
   }
 
   /** Whether the next reply is an error. */
@@ -42,7 +44,7 @@ final class JsonReplyWriter {
   boolean isStatus(String text) {
     int end = at + 1 + text.length();
     return replies[at] == '+'
-        && end < replies.length
+        && end < length
         && replies[end] == '\r'
         && Bytes.equal(replies, at + 1, Bytes.of(text), 0, text.length());
   }

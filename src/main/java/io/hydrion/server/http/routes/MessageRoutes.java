@@ -24,7 +24,7 @@ public final class MessageRoutes implements Routes {
 
   private void open(RoutingContext context) {
     SafeMethods.check(context, gateway.backend().context().commands());
-    OutputBuffer command = PathCommand.parse(context.request().path(), null, new byte[0]);
+    OutputBuffer command = PathCommand.parse(context.request().path(), null, new OutputBuffer(0));
     new MessageStream(context, gateway).open(command);
   }
 }

@@ -52,8 +52,8 @@ public final class MetricsRoutes implements Routes {
         replies -> exchange.respond(200, TYPE, Buffer.buffer(text(exchange.user(), replies))));
   }
 
-  private String text(User user, byte[] replies) {
-    RespReader reader = new RespReader(replies, replies.length);
+  private String text(User user, OutputBuffer replies) {
+    RespReader reader = replies.reader();
     Object reply = reader.next();
     if (!(reply instanceof byte[])) {
       String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";

@@ -7,14 +7,12 @@ import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
-import io.hydrion.util.Bytes;
-import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +49,7 @@ public final class RedisRoutes implements Routes {
 
   private void command(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.body(body -> runOne(exchange, JsonCommandParser.command(body)));
+    exchange.borrowBody(body -> runOne(exchange, JsonCommandParser.command(body)));
   }
 
   private void path(RoutingContext context) {
@@ -65,7 +63,7 @@ public final class RedisRoutes implements Routes {
     }
     SafeMethods.check(context, gateway.backend().context().commands());
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.body(
+    exchange.borrowBody(
         body -> runOne(exchange, PathCommand.parse(request.path(), request.query(), body)));
   }
 
@@ -76,17 +74,19 @@ public final class RedisRoutes implements Routes {
     exchange.run(
         command,
         replies -> {
-          OutputBuffer out = new OutputBuffer(replies.length + 64);
+          OutputBuffer out = new OutputBuffer(format == Format.RESP ? 0 : replies.length() + 64);
           JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
           if (!writer.hasNext()) {
             throw new HttpException(400, NOT_ONE_REPLY_EACH);
           }
           int status = writer.isError() ? 400 : 200;
-          if (wantsCsv && replies[0] == '$' && replies[1] != '-') {
-            respondCsv(exchange, replies);
+          if (wantsCsv
+              && replies.array()[0] == '$'
+              && replies.reader().withViews().next() instanceof ByteBuffer text) {
+            respondCsv(exchange, replies, text);
             return;
           } else if (format == Format.RESP) {
-            exchange.respond(status, "application/octet-stream", out.add(replies).toBuffer());
+            exchange.respond(status, "application/octet-stream", replies, 0, replies.length());
             return;
           }
           writer.writeNext();
@@ -98,45 +98,30 @@ public final class RedisRoutes implements Routes {
   }
 
   /** Responds with a bulk string as it is. */
-  private static void respondCsv(Exchange exchange, byte[] reply) {
-    int start = Bytes.string(reply, 0, Math.min(reply.length, 16)).indexOf('\n') + 1;
-    int length = (int) Bytes.parseLong(reply, 1, start - 3);
+  private static void respondCsv(Exchange exchange, OutputBuffer reply, ByteBuffer text) {
     exchange.request().response().putHeader("x-content-type-options", "nosniff");
-    exchange.respond(
-        200,
-        CSV + "; charset=utf-8",
-        BufferInternal.buffer(Unpooled.wrappedBuffer(reply, start, length)));
+    exchange.respond(200, CSV + "; charset=utf-8", reply, text.position(), text.remaining());
   }
 
   private void pipeline(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
     Format format = format(exchange.request());
-    exchange.body(
+    exchange.borrowBody(
         body -> {
-          OutputBuffer commands = new OutputBuffer(body.length + Math.min(body.length, 16_384));
+          OutputBuffer commands = new OutputBuffer(body.length() + Math.min(body.length(), 16_384));
           int count = JsonCommandParser.commands(body, commands, false);
-          inStore(
+          StoreRoutes.inStore(
               exchange,
               () -> exchange.run(commands, replies -> respond(exchange, format, replies, count)));
         });
   }
 
-  /** Selects the store that a request names. If that fails, nothing runs in database 0 instead. */
-  private static void inStore(Exchange exchange, Runnable then) {
-    String store = exchange.request().getParam("store");
-    if (store == null) {
-      then.run();
-    } else {
-      StoreRoutes.run(exchange, new OutputBuffer(64).command("SELECT", store), any -> then.run());
-    }
-  }
-
-  private static void respond(Exchange exchange, Format format, byte[] replies, int count) {
-    OutputBuffer out = new OutputBuffer(replies.length + 16 * count + 64);
+  private static void respond(Exchange exchange, Format format, OutputBuffer replies, int count) {
     if (format == Format.RESP) {
-      exchange.respond(200, "application/octet-stream", out.add(replies).toBuffer());
+      exchange.respond(200, "application/octet-stream", replies, 0, replies.length());
       return;
     }
+    OutputBuffer out = new OutputBuffer(replies.length() + 16 * count + 64);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
     out.add('[');
     if (writeAll(writer, out) != count) {
@@ -159,9 +144,9 @@ public final class RedisRoutes implements Routes {
   private void transaction(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
     boolean isBase64 = format(exchange.request()) == Format.BASE64;
-    exchange.body(
+    exchange.borrowBody(
         body -> {
-          OutputBuffer commands = new OutputBuffer(body.length + 64);
+          OutputBuffer commands = new OutputBuffer(body.length() + 64);
           int count = JsonCommandParser.commands(body, commands, true);
           // MULTI may be renamed or forbidden, and then the commands would run one by one.
           exchange.run(
@@ -184,7 +169,7 @@ public final class RedisRoutes implements Routes {
   }
 
   /** Why a transaction cannot run, although all its commands have been sent; null: it can. */
-  private static @Nullable String refusal(byte[] replies, int count) {
+  private static @Nullable String refusal(OutputBuffer replies, int count) {
     JsonReplyWriter reader = new JsonReplyWriter(replies, new OutputBuffer(0), false);
     for (int i = 0; i < count; i++) {
       if (!reader.hasNext()) {
@@ -200,8 +185,8 @@ public final class RedisRoutes implements Routes {
   }
 
   private static void respondToTransaction(
-      Exchange exchange, boolean isBase64, @Nullable String refusal, byte[] outcome) {
-    OutputBuffer out = new OutputBuffer(outcome.length + 64);
+      Exchange exchange, boolean isBase64, @Nullable String refusal, OutputBuffer outcome) {
+    OutputBuffer out = new OutputBuffer(outcome.length() + 64);
     JsonReplyWriter writer = new JsonReplyWriter(outcome, out, isBase64);
     if (refusal != null || writer.isError()) {
       throw new HttpException(400, refusal != null ? refusal : writer.error());

@@ -175,16 +175,26 @@ public final class StoreRoutes implements Routes {
 
   /** Runs a command, and passes on its reply unless that is an error. */
   static void run(Exchange exchange, OutputBuffer command, Consumer<@Nullable Object> then) {
-    exchange.run(
-        command,
-        bytes -> {
-          command.release();
-          Object reply = new RespReader(bytes, bytes.length).next();
-          if (reply instanceof RespReader.ReplyError error) {
-            throw refusal(error.message());
-          }
-          then.accept(reply);
-        });
+    exchange.run(command, replies -> then.accept(checked(replies.reader())));
+  }
+
+  /** The next reply; an error is thrown. */
+  static @Nullable Object checked(RespReader replies) {
+    Object reply = replies.next();
+    if (reply instanceof RespReader.ReplyError error) {
+      throw refusal(error.message());
+    }
+    return reply;
+  }
+
+  /** Selects the store that a request names. If that fails, nothing runs in database 0 instead. */
+  static void inStore(Exchange exchange, Runnable then) {
+    String store = exchange.request().getParam("store");
+    if (store == null) {
+      then.run();
+    } else {
+      run(exchange, new OutputBuffer(64).command("SELECT", store), any -> then.run());
+    }
   }
 
   private static HttpException refusal(String error) {

@@ -3,7 +3,6 @@ package io.hydrion.server.http.routes;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
@@ -116,15 +115,15 @@ public final class TransactionRoutes implements Routes {
     return command;
   }
 
-  private static void respond(Exchange exchange, List<Operation> operations, byte[] replies) {
-    OutputBuffer out = new OutputBuffer(replies.length + 64);
+  private static void respond(Exchange exchange, List<Operation> operations, OutputBuffer replies) {
+    OutputBuffer out = new OutputBuffer(replies.length() + 64);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
     if (writer.isError()) {
       String error = writer.error();
       int status = error.startsWith("ERR ACL failure") ? 403 : HttpErrors.status(error);
       exchange.respondJson(status, HttpErrors.body(error));
     } else {
-      List<?> old = (List<?>) requireNonNull(new RespReader(replies, replies.length).next());
+      List<?> old = (List<?>) requireNonNull(replies.reader().next());
       Map<ByteKey, byte[]> written = new HashMap<>();
       out.add("{\"results\":");
       for (int i = 0; i < operations.size(); i++) {

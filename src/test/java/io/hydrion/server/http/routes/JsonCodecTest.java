@@ -58,7 +58,7 @@ class JsonCodecTest {
                   .with(com.fasterxml.jackson.core.JsonGenerator.Feature.ESCAPE_NON_ASCII)
                   .writeValueAsString(commands);
       OutputBuffer read = new OutputBuffer(16);
-      assertThat(JsonCommandParser.commands(Bytes.utf8(json), read, false))
+      assertThat(JsonCommandParser.commands(new OutputBuffer(0).add(Bytes.utf8(json)), read, false))
           .isEqualTo(commands.size());
       assertThat(read.toBytes()).as("seed %d: %s", seed, json).isEqualTo(expected.toBytes());
     }
@@ -99,7 +99,7 @@ class JsonCodecTest {
       RespWriter replies = new RespWriter();
       JsonNode expected = reply(replies, 0);
       OutputBuffer out = new OutputBuffer(16);
-      new JsonReplyWriter(replies.toBytes(), out, false).writeNext();
+      new JsonReplyWriter(new OutputBuffer(0).add(replies.toBytes()), out, false).writeNext();
       assertThat(JSON.readTree(out.toBytes()).get("result"))
           .as("seed %d", seed)
           .isEqualTo(expected);
@@ -124,7 +124,7 @@ class JsonCodecTest {
   void deepReplies_takeNoStack() {
     byte[] replies = Bytes.of("*1\r\n".repeat(200_000) + ":1\r\n");
     OutputBuffer out = new OutputBuffer(16);
-    new JsonReplyWriter(replies, out, false).writeNext();
+    new JsonReplyWriter(new OutputBuffer(0).add(replies), out, false).writeNext();
     assertThat(out.length()).isEqualTo(400_000 + "{\"result\":1}".length());
   }
 }

@@ -1,0 +1,153 @@
+package io.hydrion.memory;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.management.ThreadMXBean;
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.util.Bytes;
+import java.io.InputStream;
+import java.lang.management.ManagementFactory;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.function.LongSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import redis.clients.jedis.Jedis;
+
+/** Requests with large values reuse their memory. In the cases, {@code @} stands for a value. */
+class LargeValueGarbageTest {
+  private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+  private static final int[] SIZES = {200_000, 1_500_000};
+  private static final int ROUNDS = 12;
+
+  @TempDir Path directory;
+  private Hydrion server;
+
+  @BeforeEach
+  void start() {
+    server =
+        Hydrion.start(
+            Config.builder()
+                .port(0)
+                .httpPort(0)
+                .dir(directory)
+                .set("appendonly", "yes")
+                .set("appendfsync", "no")
+                .set("auto-aof-rewrite-percentage", "0")
+                .build());
+  }
+
+  @AfterEach
+  void stop() {
+    server.close();
+  }
+
+  private static long allocatedByOtherThreads() {
+    return THREADS.getTotalThreadAllocatedBytes() - THREADS.getCurrentThreadAllocatedBytes();
+  }
+
+  /**
+   * The least of several rounds: the first ones fill the pools, and background work adds to any.
+   */
+  private static double copies(int size, LongSupplier allocated, Executable round)
+      throws Throwable {
+    long least = Long.MAX_VALUE;
+    for (int i = 0; i < ROUNDS; i++) {
+      long before = allocated.getAsLong();
+      round.execute();
+      least = Math.min(least, allocated.getAsLong() - before);
+    }
+    return (double) least / size;
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0, SET k @; GET k; SET k @ GET; GETRANGE k 1 -1; GETEX k EX 99; GETDEL k",
+    "0, MSET a @ b @; MGET a b; SETEX a 99 @; EXPIRE b 99",
+    "0, SET a @; RENAME a b; COPY b c REPLACE; APPEND c @",
+    "0, HSET h f @; HGET h f; HGETALL h; DEL h",
+    "0, RPUSH l @; LRANGE l 0 -1; LMOVE l m LEFT LEFT; BLPOP m 1",
+    "0, SADD s @; SMEMBERS s; SPOP s",
+    "0, ZADD z 1 @; ZPOPMIN z",
+    "0, XADD x MAXLEN 1 * f @; XRANGE x - +",
+    "0, CACHE.SET k @ text/html; CACHE.GET k",
+    "0, MULTI; SET k @; GET k; EXEC",
+    "1, 'EVAL redis.call(\"set\",KEYS[1],ARGV[1]) 1 k @'",
+    "1, 'SET k @; EVAL return(redis.call(\"get\",KEYS[1])) 1 k'"
+  })
+  void resp(int luaStrings, String commands) throws Throwable {
+    try (Jedis client = new Jedis("127.0.0.1", server.port(), 60_000)) {
+      for (int size : SIZES) {
+        String[] filled = commands.replace("@", "v".repeat(size)).split("; ", -1);
+        Executable round =
+            () -> {
+              for (String command : filled) {
+                String[] words = command.split(" ", -1);
+                client.sendCommand(
+                    () -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
+              }
+            };
+        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+            .isLessThan(luaStrings + 0.5);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          PUT  | /cache/k    | @                             | ''
+          GET  | /cache/k    |                               | @
+          POST | /set/k      | @                             | {"result":"OK"}
+          GET  | /get/k      |                               | {"result":"@"}
+          POST | /           | ["ECHO","\\"@"]               | {"result":"\\"@"}
+          POST | /pipeline   | [["SET","k","@"],["GET","k"]] | [{"result":"OK"},{"result":"@"}]
+          POST | /multi-exec | [["SET","k","@"],["GET","k"]] | [{"result":"OK"},{"result":"@"}]
+          """)
+  void http(String method, String path, String body, String response) throws Throwable {
+    URI uri = URI.create("http://127.0.0.1:" + server.httpPort() + path);
+    for (int size : SIZES) {
+      String value = "v".repeat(size);
+      server.client().set("k", value);
+      Executable round =
+          () -> {
+            HttpURLConnection request = (HttpURLConnection) uri.toURL().openConnection();
+            request.setRequestMethod(method);
+            if (body != null) {
+              request.setDoOutput(true);
+              request.getOutputStream().write(Bytes.of(body.replace("@", value)));
+            }
+            try (InputStream in = request.getInputStream()) {
+              assertThat(Bytes.string(in.readAllBytes()).replace(value, "@")).isEqualTo(response);
+            }
+          };
+      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+          .isLessThan(body == null ? 0.5 : 1.5); // Vert.x copies each chunk that it receives
+    }
+  }
+
+  @Test
+  void embeddedClient_allocatesOnlyItsResult() throws Throwable {
+    for (int size : SIZES) {
+      byte[] key = Bytes.of("k");
+      byte[] value = Bytes.of("v".repeat(size));
+      Executable round =
+          () -> {
+            server.client().call(Bytes.of("SET"), key, value);
+            byte[] read = (byte[]) server.client().call(Bytes.of("GET"), key);
+            assertThat(Arrays.mismatch(read, value)).isNegative();
+          };
+      assertThat(copies(size, THREADS::getCurrentThreadAllocatedBytes, round)).isLessThan(1.5);
+    }
+  }
+}
