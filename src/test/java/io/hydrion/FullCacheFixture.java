@@ -190,4 +190,24 @@ abstract class FullCacheFixture {
     return client.sendCommand(
         () -> Bytes.of("TABLE." + words[0]), Arrays.copyOfRange(words, 1, words.length));
   }
+
+  /** Fills the cache with keys that a volatile policy may evict. */
+  void fill() {
+    try (Pipeline pipeline = client.pipelined()) {
+      for (long left = 200 * MB - info("used_memory"); left > 0; left -= 4000) {
+        pipeline.setex(key(keys++), 1000, value(0, 4000));
+      }
+    }
+  }
+
+  Object call(String command) {
+    String[] words = command.split(" ", -1);
+    return client.sendCommand(() -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
+  }
+
+  Object callInTransaction(String command) {
+    call("MULTI");
+    call(command);
+    return ((List<?>) call("EXEC")).getFirst();
+  }
 }

@@ -9,7 +9,6 @@ import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
@@ -224,26 +223,6 @@ class FullCacheObjectsTest extends FullCacheFixture {
     assertThat(client.memoryUsage("t")).isLessThan(30L * MB);
     assertThat(table("DELETE", "t", "WHERE", "id >= 30000")).isEqualTo(deleted / 3);
     assertThat(client.memoryUsage("t")).isLessThan(10_000);
-  }
-
-  /** Fills the cache with keys that a volatile policy may evict. */
-  private void fill() {
-    try (Pipeline pipeline = client.pipelined()) {
-      for (long left = 200 * MB - info("used_memory"); left > 0; left -= 4000) {
-        pipeline.setex(key(keys++), 1000, value(0, 4000));
-      }
-    }
-  }
-
-  private Object call(String command) {
-    String[] words = command.split(" ", -1);
-    return client.sendCommand(() -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
-  }
-
-  private Object callInTransaction(String command) {
-    call("MULTI");
-    call(command);
-    return ((List<?>) call("EXEC")).getFirst();
   }
 
   @ParameterizedTest

@@ -23,6 +23,7 @@ import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
@@ -524,5 +525,48 @@ class FullCacheTest extends FullCacheFixture {
     start(true, "--maxmemory 100% --maxmemory-policy allkeys-random");
     write(220 * MB, 4000);
     assertThat(client.eval("return #string.rep('x', 5000000)")).isEqualTo(5_000_000L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"alone", "transaction", "script"})
+  void commandsWithLargeValues_findRoom(String way) throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl " + LOGGED);
+    String commands =
+        """
+        SET s @; SET s @ GET; EXPIRE s 9999; RENAME s t; DUMP t; GETDEL t; MSET t @ u @; DEL t u
+        HSET h f @ g @; HSCAN h 0; HEXPIRE h 9999 FIELDS 1 f; HGETDEL h FIELDS 2 f g
+        RPUSH l @ @; LPOP l 2; SADD a @; SSCAN a 0; SMOVE a b @; SPOP b; PUBLISH c @
+        """;
+    for (String command : commands.strip().split("; |\n", -1)) {
+      fill();
+      String large = command.replace("@", "v".repeat(3 * MB));
+      assertThatCode(
+              () -> {
+                Object reply =
+                    switch (way) {
+                      case "alone" -> call(large);
+                      case "transaction" -> callInTransaction(large);
+                      default -> call("EVAL redis.call(unpack(ARGV)) 0 " + large);
+                    };
+                if (reply instanceof JedisException refusal) {
+                  throw refusal;
+                }
+              })
+          .as(command)
+          .doesNotThrowAnyException();
+      assertThat(info("used_memory_dataset")).as(command).isGreaterThan(MAXMEMORY / 4 * 3);
+    }
+  }
+
+  @Test
+  void scriptsThatNeverStopAllocating_costATenthOfTheKeysAtMost() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl --busy-reply-threshold 0");
+    fill();
+    for (int i = 0; i < 3; i++) {
+      assertThatThrownBy(
+              () -> client.eval("local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1e5) .. i end"))
+          .hasMessageContaining("memory");
+    }
+    assertThat(info("used_memory_dataset")).isGreaterThan(info("maxmemory_effective") / 100 * 88);
   }
 }

@@ -72,7 +72,8 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    boolean usesReserve = fullPageBytes + size <= SlabAllocator.SMALL_MAX;
+    boolean usesReserve =
+        fullPageBytes + size <= Math.max(SlabAllocator.SMALL_MAX, Heap.workingSetBytes());
     byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size, usesReserve);
     full = next == null;
     page = next == null ? Bytes.EMPTY : next;

@@ -314,12 +314,12 @@ public final class CommandExecutor {
     }
     CommandSpec command = request.command();
     DirectReclaim reclaim = context.reclaim().get();
-    if (command.has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
-      reclaim.evictExcessNested(request);
-    }
     long room = 0;
-    boolean mayRepeat = command.has(CommandFlags.WRITE) && !worker.isReplaying();
+    boolean mayRepeat = !worker.isReplaying();
     for (int failures = 1; ; failures++) {
+      if (command.has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
+        reclaim.prepareNested(request);
+      }
       worker.timer().calling(command);
       if (invoke(worker, request, handlers[command.id()], out, mayRepeat) == Outcome.DONE) {
         break;
@@ -571,9 +571,13 @@ public final class CommandExecutor {
   private static boolean isRepeatable(Request request, StoreFullException failure, long changes) {
     return (failure.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
         && request.worker().stats().dirty == changes
-        && request
-            .command()
-            .has(CommandFlags.DENYOOM | CommandFlags.READONLY | CommandFlags.MODULE);
+        && isRepeatable(request.command());
+  }
+
+  /** Not so are those that run other writes, or change what no counter shows. */
+  private static boolean isRepeatable(CommandSpec command) {
+    return command.has(CommandFlags.WRITE | CommandFlags.DENYOOM | CommandFlags.READONLY)
+        || (command.has(CommandFlags.PUBSUB) && command.has(CommandFlags.MAY_REPLICATE));
   }
 
   /**
@@ -784,6 +788,10 @@ public final class CommandExecutor {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);
       if (request.worker().isCalledByScript()) {
+        if (mayRepeat && isRepeatable(request, new StoreFullException(e.bytes()), changes)) {
+          request.worker().lackingBytes = e.bytes();
+          return Handling.NO_MEMORY;
+        }
         out.error("OOM there is no room for the reply to the script's command");
       } else {
         session.closeAfterReply();

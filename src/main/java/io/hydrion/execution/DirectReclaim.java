@@ -11,15 +11,15 @@ public interface DirectReclaim {
 
   /**
    * As above, for a transaction, script or command that must not fail half-way. The worker keeps
-   * its locks. The request's keys stay, but may move: they have to be looked up again.
+   * its locks. The request's keys stay, but may move: they have to be looked up again. Unless the
+   * command stores data, the keys keep 90 % of the limit.
    */
   boolean makeRoomNested(Request request, long bytes);
 
   /**
-   * Evicts what a transaction or script has stored beyond the heap's limit, before its next
-   * command.
+   * As above, before a write: for its arguments, and for what earlier ones have stored in excess.
    */
-  void evictExcessNested(Request request);
+  void prepareNested(Request request);
 
   /**
    * Gives back what the replay of a log has freed, before its next command. It runs far faster than

@@ -459,7 +459,9 @@ public final class Request implements Arguments {
 
   private static void requireRoomForName(long length) {
     if (!hasRoomForName(length)) {
-      throw new StoreFullException("no room for copies of a long name");
+      throw NAME_COPIES * length <= Heap.capacity() / 10
+          ? StoreFullException.beforeChanges(NAME_COPIES * length)
+          : new StoreFullException("no room for copies of a long name");
     }
   }
 

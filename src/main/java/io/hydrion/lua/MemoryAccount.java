@@ -4,6 +4,7 @@ import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 
 /**
  * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
@@ -29,6 +30,8 @@ final class MemoryAccount {
 
   private final LuaMemory shared;
   private final List<Sample> samples = new ArrayList<>();
+
+  private LongConsumer reclaim = bytes -> {};
 
   /** Bytes until the next sample. */
   private long room = STEP;
@@ -62,6 +65,10 @@ final class MemoryAccount {
 
   MemoryAccount(LuaMemory shared) {
     this.shared = shared;
+  }
+
+  void setReclaim(LongConsumer value) {
+    reclaim = value;
   }
 
   /** Forgets what earlier programs have allocated, none of which is reachable any more. */
@@ -125,6 +132,9 @@ final class MemoryAccount {
       return;
     }
     shared.collect(sampled);
+    if (!fits(bytes) && survived - forgiven + bytes <= limit) {
+      reclaim.accept(shared.claimed());
+    }
     if (fits(bytes)) {
       futileCollections = 0;
       return;

@@ -38,9 +38,6 @@ public final class Heap {
 
   private static final long MARGIN_MAX = 256L << 20;
 
-  /** The fraction of a full heap (one nth) that idle buffers keep against ordinary allocations. */
-  private static final int POOL_PARTS = 24;
-
   /** Smaller arrays are covered by the margin. */
   private static final int SMALL = 64 * 1024;
 
@@ -75,6 +72,14 @@ public final class Heap {
     return max - Math.min(max / MARGIN_PARTS, MARGIN_MAX);
   }
 
+  /**
+   * How much the buffers of ordinary requests may take of a full heap. Idle ones keep that much,
+   * and one that lives only for a command may take it from the reserve.
+   */
+  public static long workingSetBytes() {
+    return capacity() / 24;
+  }
+
   /** About how much the servers leave of the capacity; it never waits for a collection. */
   public static long spareBytes() {
     return Math.max(0, capacity() - unaccountedMax() - heldBytes());
@@ -97,7 +102,7 @@ public final class Heap {
     if (fitsBesideGarbage(bytes)) {
       return true;
     }
-    long workingSet = capacity() / POOL_PARTS; // the next requests would allocate it again
+    long workingSet = workingSetBytes(); // the next requests would allocate it again
     BufferPool.shrink(bytes > 0 && bytes < workingSet ? workingSet : 0);
     if (heldBytes() + bytes > capacity()) {
       return false;
@@ -115,7 +120,7 @@ public final class Heap {
 
   /** Whether to allocate what is only convenient: not if that would wait for a cycle. */
   static boolean canSpare(long bytes) {
-    return !HeapTrimmer.isRunning() || fitsBesideGarbage(bytes);
+    return !HeapTrimmer.isRunning() || fitsBesideGarbage(bytes + workingSetBytes());
   }
 
   /** How many bytes would have to be freed for this many to fit. */

@@ -230,6 +230,13 @@ public final class SlabAllocator {
     return isStarved;
   }
 
+  /** Records that the heap has room for this many bytes. */
+  public void foundRoom(long bytes) {
+    if (bytes >= SLAB_USUAL) {
+      isStarved = false;
+    }
+  }
+
   /** Whether spans of this total size can be had, if need be from the heap's reserve. */
   public boolean hasRoomFor(long bytes) {
     return !isStarved

@@ -206,14 +206,18 @@ public final class RespWriter {
       hasOverflowed = true;
       muted = true;
     } else {
-      throw new ReplyTooLargeException();
+      throw new ReplyTooLargeException(needed > most ? 0 : length + Math.max(doubled, needed));
     }
     return grown != null;
   }
 
   private static byte @Nullable [] tryTake(int size, long most) {
     byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
-    return idle != null ? idle : Heap.tryBytes(size);
+    return idle != null
+        ? idle
+        : size > KEPT_MAX
+            ? Heap.tryBytes(size, size <= Heap.workingSetBytes())
+            : Heap.tryBytes(size);
   }
 
   public void ok() {

@@ -11,6 +11,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
+import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
@@ -56,6 +57,11 @@ final class CommandCaller {
     replies = new RespToLua(lua);
     out = new RespWriter(() -> context.budget().allowance(Part.LUA));
     out.setErrorListener(context.telemetry().errors()::count);
+    lua.setReclaim(needed -> lua.onProgramThread(() -> makeRoom(needed)));
+  }
+
+  private boolean makeRoom(long needed) {
+    return run != null && context.reclaim().get().makeRoomNested(run.caller, needed);
   }
 
   /** Lets a script call commands, until {@link #end}. */
@@ -234,16 +240,19 @@ final class CommandCaller {
       offsets = new int[args.length * 2];
       lengths = new int[args.length * 2];
     }
+    long most = 0;
+    for (Object argument : args) {
+      most += argument instanceof LuaString s ? s.length() : DoubleText.LENGTH_MAX;
+    }
+    reserve(most);
     int end = 0;
     for (int i = 0; i < args.length; i++) {
       offsets[i] = end;
       if (args[i] instanceof LuaString s) {
         byte[] text = s.bytes();
-        reserve(end, text.length);
         System.arraycopy(text, 0, bytes, end, text.length);
         end += text.length;
       } else if (args[i] instanceof Double number) {
-        reserve(end, DoubleText.LENGTH_MAX);
         end = put(end, number);
       } else {
         return ScriptErrors.of(lua, "Lua redis lib command arguments must be strings or integers");
@@ -260,16 +269,18 @@ final class CommandCaller {
         : DoubleText.putWithExponent(bytes, at, number);
   }
 
-  private void reserve(int end, int more) {
-    if (bytes.length - end < more) {
-      long wanted = Math.max((long) end + more, 2L * bytes.length);
-      lua.reserve(wanted);
-      int length = (int) Math.min(wanted, Integer.MAX_VALUE - 16);
-      byte[] idle = BufferPool.reuse(length);
-      byte[] grown = idle != null ? idle : new byte[length];
-      System.arraycopy(bytes, 0, grown, 0, end);
+  private void reserve(long needed) {
+    if (needed > Integer.MAX_VALUE - KEPT_MAX) {
+      throw LuaError.outOfMemory();
+    } else if (bytes.length < needed) {
+      int length = (int) Math.clamp(bytes.length * 3L / 2, needed, Integer.MAX_VALUE - KEPT_MAX);
       BufferPool.release(bytes);
-      bytes = grown;
+      bytes = new byte[256];
+      byte[] idle = BufferPool.reuse(length);
+      if (idle == null) {
+        lua.reserve(length);
+      }
+      bytes = idle != null ? idle : new byte[length];
     }
   }
 }

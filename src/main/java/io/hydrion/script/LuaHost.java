@@ -91,6 +91,7 @@ final class LuaHost {
   private LuaTable arguments(Request request, int from, int to) {
     LuaTable table = lua.newTable(to - from, 0);
     for (int i = from; i < to; i++) {
+      lua.reserve(request.length(i));
       table.put(i - from + 1, lua.newString(request.copy(i)));
     }
     return table;

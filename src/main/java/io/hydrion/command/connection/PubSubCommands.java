@@ -5,11 +5,10 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.PubSub;
@@ -180,8 +179,8 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    if (request.byteCount() > LARGE && !Heap.hasRoomFor(COPIES * request.byteCount())) {
-      throw new CommandError(Errors.OUT_OF_MEMORY);
+    if (request.byteCount() > LARGE) {
+      MemoryCheck.forGrowing(COPIES * request.byteCount());
     }
     Cluster cluster = currentCluster.get();
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {

@@ -3,6 +3,7 @@ package io.hydrion.execution.eviction;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.DirectReclaim;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
@@ -392,6 +393,7 @@ public final class Reclaimer implements DirectReclaim {
       }
       long needed = heapBytes(spanBytes, arrayBytes);
       if (Heap.hasRoomFor(needed)) {
+        slabs.foundRoom(needed); // the moves may have run out of slabs, which lowers the limit
         return true;
       }
       long shortage = Heap.shortage(needed);
@@ -416,16 +418,36 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomNested(Request request, long bytes) {
+    return makeRoomNested(request, 0, bytes);
+  }
+
+  private boolean makeRoomNested(Request request, long spanBytes, long arrayBytes) {
     Worker worker = request.worker();
-    if (worker.effects().isCollecting()) { // the lanes of a batch only borrow their locks
+    if (Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes))) {
+      return true;
+    } else if (worker.effects().isCollecting()) { // the lanes of a batch only borrow their locks
       return false;
     }
     OwnKeys own = new OwnKeys(request);
-    return reclaim(worker, own, 0, bytes, owed -> eviction.evictNested(worker, owed, own.hashes()));
+    long kept = request.command().has(CommandFlags.DENYOOM) ? 0 : budget.limit() / 10 * 9;
+    LongPredicate evict =
+        owed -> {
+          long allowed = Math.min(owed, context.keyspace().memory() - kept);
+          return allowed > 0 && eviction.evictNested(worker, allowed, own.hashes());
+        };
+    return reclaim(worker, own, spanBytes, arrayBytes, evict);
   }
 
   @Override
-  public void evictExcessNested(Request request) {
+  public void prepareNested(Request request) {
+    long bytes = request.byteCount();
+    if (bytes > LARGE_BYTES) {
+      boolean unused = makeRoomNested(request, bytes + bytes / 16, 0);
+    }
+    evictExcess(request);
+  }
+
+  private void evictExcess(Request request) {
     long excess = budget.heapExcess();
     if (excess == 0) {
       return;
