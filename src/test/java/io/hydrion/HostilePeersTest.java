@@ -24,6 +24,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.zip.GZIPOutputStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -32,6 +36,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
@@ -590,12 +595,22 @@ class HostilePeersTest {
     }
   }
 
-  @Test
-  void clientsThatHangUpWhileTheyWaitForTheirTurn_leaveTheCache() throws IOException {
+  /** Sends the beginning of a write of this length on many connections. */
+  private void beginWrites(boolean isHttp, int connections, int length, int sent)
+      throws IOException {
+    String head =
+        isHttp
+            ? "PUT /cache/a" + HEAD + PASSWORD + "Content-Length: " + length + "\r\n\r\n"
+            : "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$" + length + "\r\n";
+    attack(isHttp ? httpPort : port, connections, send(head + "x".repeat(sent)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void clientsThatHangUpWhileTheyWaitForTheirTurn_leaveTheCache(boolean isHttp) throws IOException {
     startFullCache();
     long keys = client.dbSize();
-    String head = "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$250000\r\n";
-    attack(port, 600, send(head + "x".repeat(240_000)));
+    beginWrites(isHttp, 600, 250_000, 240_000);
     for (Socket socket : sockets) {
       socket.close();
     }
@@ -605,12 +620,12 @@ class HostilePeersTest {
 
   /** With a turn of two seconds for each of them, it would take minutes. */
   @ParameterizedTest
-  @ValueSource(ints = {256, 2048})
-  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb) throws IOException {
+  @CsvSource({"256, false", "2048, false", "256, true"})
+  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb, boolean isHttp)
+      throws IOException {
     start(heapMb, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
     fill(110);
-    String head = "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1000000\r\n";
-    attack(port, 200, send(head + "x".repeat(300_000)));
+    beginWrites(isHttp, 200, 1_000_000, 300_000);
     await().until(() -> info("clients_waiting_for_memory") > 0);
     assertThat(client.set("large", "x".repeat(400_000))).isEqualTo("OK");
   }
@@ -668,6 +683,29 @@ class HostilePeersTest {
     attack(port, 30, send(head + "x".repeat(15 * MB) + "\r\nQUIT\r\n"));
     awaitResponses();
     assertThat(client.dbSize()).isGreaterThan(keys * 2 / 3); // one append at a time may evict
+  }
+
+  @Test
+  void largeDocumentsAtOnce_onAFullHeap_takeTurns() throws Exception {
+    start(256, "--maxmemory", "100%", "--maxmemory-policy", "allkeys-lru");
+    fill(200);
+    byte[] document = new byte[3 * MB];
+    String head = "PUT /cache/a" + HEAD + PASSWORD + "Content-Length: " + document.length;
+    attack(httpPort, 40, send(head + "\r\n\r\n"));
+    List<Callable<String>> writes = new ArrayList<>();
+    for (Socket socket : sockets) {
+      writes.add(
+          () -> {
+            socket.getOutputStream().write(document);
+            return Bytes.string(socket.getInputStream().readNBytes(12));
+          });
+    }
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      for (Future<String> status : threads.invokeAll(writes)) {
+        assertThat(status.get()).isEqualTo("HTTP/1.1 204");
+      }
+    }
+    assertThat(info("used_memory_dataset")).isGreaterThan(120L * MB);
   }
 
   @Test

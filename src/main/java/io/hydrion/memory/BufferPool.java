@@ -90,6 +90,17 @@ public final class BufferPool {
     return length < POOLED_MIN ? null : poll(length, lengthMax);
   }
 
+  /** Whether {@link #reuse(int)} would find an array now. */
+  public static boolean has(long length) {
+    if (length < POOLED_MIN || length > Math.min(idleBytes, Integer.MAX_VALUE)) {
+      return false;
+    }
+    synchronized (BufferPool.class) {
+      Integer fitting = IDLE.ceilingKey((int) length);
+      return fitting != null && fitting / 2 <= rounded((int) length);
+    }
+  }
+
   private static void drop(int length) {
     byte[] unused = poll(length, length);
   }

@@ -8,6 +8,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.LogTags;
+import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
@@ -64,6 +65,9 @@ public final class Exchange {
   /** The buffer that the body is read into, which is counted as input. */
   private @Nullable OutputBuffer received;
 
+  /** Null unless the body is large, and can be paused. */
+  private @Nullable BodyAdmission admission;
+
   /** What {@link #hold} has counted. */
   @GuardedBy("this")
   private long heldBytes;
@@ -82,6 +86,7 @@ public final class Exchange {
     RequestGuard.adopt(context, session.session());
     context.addEndHandler(
         any -> {
+          endAdmission();
           holdInput(-inputBytes);
           end();
         });
@@ -139,6 +144,9 @@ public final class Exchange {
 
   /** Makes room on the heap, by eviction if need be; false when there is none. */
   public boolean makeRoom(long bytes) {
+    if (admission != null && admission.mayEvict()) { // it has waited for the other bodies
+      return connection.makeRoom(bytes, Long.MAX_VALUE);
+    }
     // A body is counted as input. A gRPC message is not, and is in memory up to twice.
     return connection.makeRoom(bytes, received == null ? 2 * bytes : inputBytes);
   }
@@ -218,7 +226,7 @@ public final class Exchange {
     appendBody(
         new OutputBuffer(0),
         body -> {
-          requireRoom(body.length());
+          requireBuffer(body.length());
           then.accept(body);
           body.release();
         });
@@ -244,7 +252,13 @@ public final class Exchange {
     int start = buffer.length();
     received = buffer;
     holdInput(buffer.array().length);
-    connection.awaitBody();
+    long declared = declaredLength();
+    if (declared >= LargeRequests.MEDIUM_BYTES
+        && declared <= bodyMax
+        && request.version() != HttpVersion.HTTP_2) {
+      admission = new BodyAdmission(backend, connection, request, declared);
+    }
+    awaitProgress();
     request.handler(
         chunk -> {
           try {
@@ -252,12 +266,14 @@ public final class Exchange {
             if (length > bodyMax) {
               throw new HttpException(413, "ERR the body exceeds http-max-body-size");
             }
+            connection.memory().delivered(chunk.length());
             if (buffer.array().length < start + length) {
-              grow(buffer, start + capacityFor(length));
+              boolean isAdmitted = admission == null || admission.admits((int) length);
+              grow(buffer, start + (isAdmitted ? capacityFor(length, declared) : length));
             }
             buffer.add(chunk);
             if (length / PROGRESS_BYTES != (length - chunk.length()) / PROGRESS_BYTES) {
-              connection.awaitBody();
+              awaitProgress();
             }
           } catch (HttpException refusal) {
             buffer.release();
@@ -268,13 +284,33 @@ public final class Exchange {
         end -> {
           connection.bodyReceived();
           guard(() -> then.accept(buffer));
+          endAdmission();
         });
   }
 
-  /** Aims for the declared end of a body, but is at most four times what has arrived. */
-  private long capacityFor(long length) {
+  private void awaitProgress() {
+    if (admission == null) {
+      connection.awaitBody();
+    } else {
+      admission.awaitProgress();
+    }
+  }
+
+  private void endAdmission() {
+    if (admission != null) {
+      admission.end();
+      admission = null;
+    }
+  }
+
+  /** The length of the body; 0 if that is unknown. */
+  private long declaredLength() {
     String header = context.request().getHeader("content-length");
-    long declared = header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
+    return header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
+  }
+
+  /** Aims for the declared end of a body, but is at most four times what has arrived. */
+  private long capacityFor(long length, long declared) {
     if (declared < length) {
       return Math.min(2 * length, bodyMax) + TRAILING_BYTES;
     }
@@ -287,9 +323,13 @@ public final class Exchange {
 
   private void grow(OutputBuffer buffer, long capacity) {
     holdInput(capacity - buffer.array().length);
-    requireRoom(capacity);
+    requireBuffer(capacity);
     buffer.resize(capacity);
     holdInput(buffer.array().length - capacity);
+  }
+
+  private void requireBuffer(long length) {
+    requireRoom(BufferPool.has(length) ? 0 : length);
   }
 
   /** Reads and discards the rest of the body; otherwise the client might not see the response. */
@@ -305,19 +345,25 @@ public final class Exchange {
    * Runs commands, whose buffer it takes over. The replies are valid until the consumer returns.
    */
   public void run(OutputBuffer commands, Consumer<OutputBuffer> then) {
+    run(commands, true, then);
+  }
+
+  /** As above; {@code isConverted} if there has to be room for a copy of the replies. */
+  public void run(OutputBuffer commands, boolean isConverted, Consumer<OutputBuffer> then) {
     holdInput(commands == received ? 0 : commands.array().length);
     isRunning = true;
     session
         .call(commands.array(), commands.length())
         .whenComplete(
             (replies, failure) ->
-                connection.execute(() -> finish(commands, replies, failure, then)));
+                connection.execute(() -> finish(commands, replies, failure, isConverted, then)));
   }
 
   private void finish(
       OutputBuffer commands,
       @Nullable Result result,
       @Nullable Throwable failure,
+      boolean isConverted,
       Consumer<OutputBuffer> then) {
     isRunning = false;
     if (context.response().closed()) {
@@ -334,7 +380,8 @@ public final class Exchange {
           int counted = replies.length() > PROGRESS_BYTES ? replies.length() : 0;
           holdInput(counted);
           try {
-            requireRoomForResponse(replies.length());
+            requireRoomForResponse(
+                isConverted && !BufferPool.has(replies.length()) ? replies.length() : 0);
             then.accept(replies);
           } finally {
             replies.release();

@@ -41,6 +41,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -357,6 +358,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     waitingSinceNanos = System.nanoTime();
   }
 
+  void setReading(boolean value) {
+    requireNonNull(channel).config().setAutoRead(value);
+  }
+
   /** The body of a request is complete. */
   void bodyReceived() {
     waitingSinceNanos = 0;
@@ -378,6 +383,15 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       step.run();
     } else {
       loop.execute(step);
+    }
+  }
+
+  /** As {@link #execute}, but never at once. */
+  void executeLater(Runnable step) {
+    try {
+      requireNonNull(channel).eventLoop().execute(step);
+    } catch (RejectedExecutionException e) {
+      // The loop has shut down with the server, and this connection with it.
     }
   }
 

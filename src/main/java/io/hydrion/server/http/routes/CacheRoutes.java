@@ -59,7 +59,8 @@ public final class CacheRoutes implements Routes {
     byte[] key = key(context.request());
     Exchange exchange = Exchange.begin(context, gateway);
     OutputBuffer command = command("CACHE.GET", 2, key);
-    StoreRoutes.inStore(exchange, () -> exchange.run(command, reply -> respond(exchange, reply)));
+    StoreRoutes.inStore(
+        exchange, () -> exchange.run(command, false, reply -> respond(exchange, reply)));
   }
 
   private static void respond(Exchange exchange, OutputBuffer reply) {

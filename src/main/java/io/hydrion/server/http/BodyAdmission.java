@@ -1,0 +1,90 @@
+package io.hydrion.server.http;
+
+import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.server.Backend;
+import io.hydrion.session.Session;
+import io.vertx.core.http.HttpServerRequest;
+
+/**
+ * Pauses a large HTTP/1 body while {@link LargeRequests} has no memory for it, as for RESP. Belongs
+ * to the event loop of its connection.
+ */
+final class BodyAdmission {
+  private final Backend backend;
+  private final HttpClientConnection connection;
+  private final HttpServerRequest request;
+  private final Session account;
+  private final long declaredBytes;
+  private boolean isWaiting;
+  private boolean isExempt;
+  private boolean hasEnded;
+
+  BodyAdmission(
+      Backend backend,
+      HttpClientConnection connection,
+      HttpServerRequest request,
+      long declaredBytes) {
+    this.backend = backend;
+    this.connection = connection;
+    this.request = request;
+    this.declaredBytes = declaredBytes;
+    account = connection.memory().account();
+  }
+
+  /** Whether the body's buffer may grow. If not, no more of it is delivered until it may. */
+  boolean admits(int receivedBytes) {
+    account.buffers().queryBytes = receivedBytes;
+    if (isExempt
+        || backend.reclaimer().largeRequests().admits(account, declaredBytes, this::resume)) {
+      return true;
+    }
+    isWaiting = true;
+    request.pause();
+    connection.setReading(false); // Vert.x would first fill its queues
+    connection.memory().countUndelivered();
+    awaitProgress();
+    return false;
+  }
+
+  /** Whether keys make room for it, whatever other requests hold. */
+  boolean mayEvict() {
+    return !isExempt && !isWaiting && declaredBytes < backend.context().budget().allowanceMax();
+  }
+
+  /** Gives the client more time, which does not count while it has to wait. */
+  void awaitProgress() {
+    if (isWaiting) {
+      connection.bodyReceived();
+    } else {
+      connection.awaitBody();
+    }
+    long now = backend.context().clock().monotonicMillis();
+    account.buffers().stallsAtMillis =
+        isWaiting ? Long.MAX_VALUE : now + LargeRequests.PATIENCE_MILLIS;
+  }
+
+  /** For any thread. */
+  private void resume(boolean exempts) {
+    connection.executeLater(
+        () -> {
+          isWaiting = false;
+          isExempt = exempts;
+          connection.setReading(true);
+          if (!hasEnded) {
+            awaitProgress();
+          }
+          request.resume();
+        });
+  }
+
+  /** Lets other requests have their turn. */
+  void end() {
+    if (!hasEnded) {
+      hasEnded = true;
+      account.buffers().queryBytes = 0;
+      account.buffers().stallsAtMillis = Long.MAX_VALUE;
+      connection.memory().allDelivered();
+      boolean unused = backend.reclaimer().largeRequests().leave(account);
+    }
+  }
+}
