@@ -11,13 +11,19 @@ import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
@@ -568,5 +574,24 @@ class FullCacheTest extends FullCacheFixture {
           .hasMessageContaining("memory");
     }
     assertThat(info("used_memory_dataset")).isGreaterThan(info("maxmemory_effective") / 100 * 88);
+  }
+
+  /** Nothing may be evicted during a pause, such as that of a failover. */
+  @Test
+  void largeWrites_whileClientsArePaused_wait() throws Exception {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl");
+    fill();
+    call("CLIENT PAUSE 7000 WRITE"); // longer than three turns
+    Callable<String> write =
+        () -> {
+          try (Jedis writer = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {
+            return writer.set(key(-1), value(1, 7 * MB));
+          }
+        };
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      for (Future<String> reply : threads.invokeAll(Collections.nCopies(8, write))) {
+        assertThat(reply.get()).isEqualTo("OK");
+      }
+    }
   }
 }

@@ -39,6 +39,28 @@ class SlabAllocatorTest {
   }
 
   @Test
+  void heapWithNothingToSpare_isAskedOnlyForWhatASpanNeeds() {
+    SlabAllocator tight =
+        new SlabAllocator(
+            new SlabAllocator.Source() {
+              @Override
+              public byte[] allocate(int length, boolean usesReserve) {
+                assertThat(length).isLessThanOrEqualTo(5 * MB);
+                return new byte[length];
+              }
+
+              @Override
+              public boolean canSpare(int length) {
+                return false;
+              }
+            });
+    tight.prepareOn(Runnable::run);
+    for (int i = 0; i < 10; i++) {
+      assertThat(tight.tryAllocate(i * MB / 2 + 1)).isNotNull();
+    }
+  }
+
+  @Test
   void randomSpans_neverOverlap_andCoalesceCompletely() {
     long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
     System.out.println("SlabAllocatorTest seed " + seed);

@@ -125,7 +125,13 @@ final class CommandPreconditions {
       refuse(session, worker, request, error);
       return null;
     }
+    int restrictions = serverFlags.restrictions();
     if (!makeRoom(session, worker, request)) {
+      if (postpones(session, request)) { // nothing is evicted during a pause
+        return null;
+      } else if (serverFlags.restrictions() != restrictions) {
+        return pass(session, worker, request, row);
+      }
       return reject(
           session, worker, command, eviction.refusal(session.nextDatabase(), request.byteCount()));
     }
@@ -164,15 +170,24 @@ final class CommandPreconditions {
         && (command.flags() & KEYSPACE) != 0) {
       return reject(session, worker, command, "ERR Replica can't interact with the keyspace");
     }
-    if (!session.isMonitor()
-        && session.peer() != Session.Peer.REPLICA
-        && pause.postpones(session, request.flags())) {
-      session.setHalt(Session.Halt.POSTPONED);
+    if (postpones(session, request)) {
       return null;
     }
     return transaction != null && !command.has(CommandFlags.NOT_QUEUED)
         ? queue(session, worker, request, transaction)
         : command;
+  }
+
+  /** Whether the command has to wait for the end of a pause; its client is halted then. */
+  private boolean postpones(Session session, Request request) {
+    boolean waits =
+        !session.isMonitor()
+            && session.peer() != Session.Peer.REPLICA
+            && pause.postpones(session, request.flags());
+    if (waits) {
+      session.setHalt(Session.Halt.POSTPONED);
+    }
+    return waits;
   }
 
   /** Makes room for what a command may store, in the budget and on the heap. */

@@ -276,7 +276,8 @@ public final class Dispatcher {
           room = CommandExecutor.nextRoom(room, lacking, ++failures);
           if (failures > CommandExecutor.REPEATS_MAX
               || !(preconditions.makeRoomOnHeap(worker, request, room)
-                  || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking)))) {
+                  || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking))
+                  || serverFlags.restrictions() != restrictions)) {
             preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
             return;
           }

@@ -3,6 +3,7 @@ package io.hydrion.execution.eviction;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.Session;
@@ -57,6 +58,7 @@ public final class LargeRequests {
 
   private final MemoryBudget budget;
   private final ClientMemory clients;
+  private final ServerFlags flags;
   private final Clock clock;
 
   @GuardedBy("this")
@@ -81,7 +83,8 @@ public final class LargeRequests {
   @GuardedBy("this")
   private long nextWarningMillis = Long.MIN_VALUE;
 
-  LargeRequests(MemoryBudget budget, ClientMemory clients, Clock clock) {
+  LargeRequests(MemoryBudget budget, ClientMemory clients, ServerFlags flags, Clock clock) {
+    this.flags = flags;
     this.budget = budget;
     this.clients = clients;
     this.clock = clock;
@@ -161,7 +164,10 @@ public final class LargeRequests {
       }
     }
     long now = clock.monotonicMillis();
-    if (!waiters.isEmpty() && now - turnBeganMillis >= turnMillis) {
+    if (session.halt() == Session.Halt.POSTPONED
+        && (flags.restrictions() & ServerFlags.PAUSED) != 0) {
+      turnBeganMillis = now; // no key could be evicted for the next one
+    } else if (!waiters.isEmpty() && now - turnBeganMillis >= turnMillis) {
       if (session.hasStalled(now) && session.buffers().queryCapacity > budget.transientMax()) {
         clients.evict(session);
       }

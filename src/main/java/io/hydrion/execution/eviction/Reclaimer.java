@@ -112,7 +112,8 @@ public final class Reclaimer implements DirectReclaim {
     defragmenter = context.keyspace().defragmenter();
     countsAtReset = defragmenter.counts();
     crowdingWarnings = new LogThrottle(context.clock());
-    largeRequests = new LargeRequests(budget, context.clientMemory(), context.clock());
+    largeRequests =
+        new LargeRequests(budget, context.clientMemory(), context.flags(), context.clock());
   }
 
   public LargeRequests largeRequests() {

@@ -24,7 +24,7 @@ class LargeRequestsTest {
   private final Engine engine = TestClient.newEngine(clock);
   private final MemoryBudget budget = engine.context().budget();
   private final LargeRequests requests =
-      new LargeRequests(budget, engine.context().clientMemory(), clock);
+      new LargeRequests(budget, engine.context().clientMemory(), engine.context().flags(), clock);
   private final Session first = new TestClient(engine).session;
   private final Session second = new TestClient(engine).session;
   private final Session third = new TestClient(engine).session;
