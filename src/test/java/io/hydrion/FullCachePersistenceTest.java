@@ -154,6 +154,9 @@ class FullCachePersistenceTest extends FullCacheFixture {
             "local v = ('x'):rep(10000) for i = 1, 600 do redis.call('append', 's' .. i % 200, v)"
                 + " end");
       }
+      client.eval(
+          "redis.call('dbsize') redis.set_repl(redis.REPL_NONE)"
+              + " redis.call('setrange', 'unlogged', 3e7, 'x') redis.call('del', 'unlogged')");
       client.configSet("maxmemory-policy", "noeviction");
       String unused = awaitSameKeys(replica);
     }

@@ -146,6 +146,10 @@ public final class Effects {
     isKept = !never && targets != 0 && journal.isRead();
   }
 
+  public int targets() {
+    return targets;
+  }
+
   private void beginPart(int to) {
     if (to != partTargets) {
       endPart();
@@ -290,6 +294,13 @@ public final class Effects {
    */
   void failedHalfWay() {
     if (isKept && !isNamed) {
+      lose();
+    }
+  }
+
+  /** Called when effects have been named, but have not happened: the stream gets a gap. */
+  public void retract() {
+    if (isKept) {
       lose();
     }
   }

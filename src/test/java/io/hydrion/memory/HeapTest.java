@@ -35,6 +35,14 @@ class HeapTest {
         client.call("SADD", "set", i + "x".repeat(1000));
         client.call("SET", i + "x".repeat(1000), "v");
       }
+      server.store().set(Bytes.of("large"), new byte[16 << 20]);
+      client.call("CONFIG", "SET", "maxmemory", "100mb", "maxmemory-policy", "volatile-ttl");
+      try (HydrionClient other = server.newClient()) {
+        other.call("SELECT", "1");
+        for (int i = 0; i < 700; i++) {
+          other.call("SETEX", "" + i, "9999", "x".repeat(100_000));
+        }
+      }
       // Their first calls load classes, which take some of the heap too.
       runCommands(client, "before");
       List<byte[]> ballast = new ArrayList<>();
@@ -48,11 +56,12 @@ class HeapTest {
       Heap.addHolder(() -> ballast.isEmpty() ? 0 : uncounted);
       assertThat(Heap.hasRoomFor(4 << 20)).isFalse();
       runCommands(client, "after");
+      assertThat(server.store().get(Bytes.of("large"))).hasSize(16 << 20);
     }
   }
 
   private static void runCommands(HydrionClient client, String name) {
-    assertThat((List<?>) client.call("KEYS", "*")).hasSize(401);
+    assertThat((List<?>) client.call("KEYS", "*")).hasSize(402);
     assertThat((List<?>) client.call("SSCAN", "set", "0", "COUNT", "1000")).hasSize(2);
     assertThat((List<?>) client.call("ZUNION", "1", "set")).hasSize(400);
     assertThat(client.call("EVAL", "return 1 --" + name.repeat(1000), "0")).isEqualTo(1L);

@@ -182,15 +182,16 @@ public final class PubSubCommands {
     if (request.byteCount() > LARGE) {
       MemoryCheck.forGrowing(COPIES * request.byteCount());
     }
+    // First, since the command is repeated if they find no room.
+    byte[] channel = request.copy(1);
+    byte[] message = request.copy(2);
     Cluster cluster = currentCluster.get();
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
       request.runOnReplicas();
     } else {
       cluster.broadcast(request);
     }
-    request
-        .worker()
-        .replyFirst(() -> out.integer(request.publish(kind, request.copy(1), request.copy(2))));
+    request.worker().replyFirst(() -> out.integer(request.publish(kind, channel, message)));
   }
 
   private void ssubscribe(Request request, RespWriter out) {

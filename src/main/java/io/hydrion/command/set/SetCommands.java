@@ -18,6 +18,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.type.ValueDraft;
 import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
@@ -275,7 +276,12 @@ public final class SetCommands {
             nameRemoval(request, taken[0]++, count, a, at, n);
           }
         });
-    request.db().storeDraft(entry, draft, entry.expireAt());
+    try {
+      request.db().storeDraft(entry, draft, entry.expireAt());
+    } catch (StoreFullException e) { // another thread has taken the headroom
+      request.worker().effects().retract();
+      throw e;
+    }
     request.db().changedElements(entry, request.db().set(entry), "spop", count);
   }
 

@@ -237,7 +237,32 @@ public final class DirectAccess {
     }
   }
 
+  /** Makes room for a call that has found none to be repeated, or throws its failure. */
+  private void recover(StoreFullException failure, int failures) {
+    Worker worker = executor.workers().take();
+    try {
+      forgetValues();
+      if (failure.bytes() == 0
+          || failures > CommandExecutor.REPEATS_MAX
+          || !reclaimer.makeRoomOnHeap(worker, failure.bytes() + Reclaimer.LARGE_BYTES)) {
+        throw failure;
+      }
+    } finally {
+      executor.workers().release(worker);
+    }
+  }
+
   public byte @Nullable [] get(byte[] key) {
+    for (int failures = 1; ; failures++) {
+      try {
+        return tryGet(key);
+      } catch (StoreFullException e) {
+        recover(e, failures);
+      }
+    }
+  }
+
+  private byte @Nullable [] tryGet(byte[] key) {
     Caller caller = begin(key);
     try {
       return findString(caller) ? caller.entry.copyValue() : null;
@@ -274,7 +299,21 @@ public final class DirectAccess {
 
   /** Sets a key; {@code ttlMillis} 0 means no expiry. */
   public void set(byte[] key, byte[] value, long ttlMillis) {
+    if ((context.flags().restrictions() & ServerFlags.PAUSED) != 0) {
+      pause.awaitWrites(); // nothing is evicted until then
+    }
     makeRoom(value.length);
+    for (int failures = 1; ; failures++) {
+      try {
+        trySet(key, value, ttlMillis);
+        return;
+      } catch (StoreFullException e) {
+        recover(e, failures);
+      }
+    }
+  }
+
+  private void trySet(byte[] key, byte[] value, long ttlMillis) {
     Caller caller = beginChange(key);
     try {
       Entry entry = caller.entry;

@@ -13,6 +13,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
@@ -291,9 +292,11 @@ public final class Eviction {
       return false;
     }
     Worker worker = executor.workers().take();
+    int targets = outer.effects().targets();
     try {
       worker.readClock();
       worker.evictionPool().spare(sparedHashes);
+      outer.effects().setTargets(Journal.ALL); // whatever a script has chosen for its own writes
       outer.effects().begin();
       long owed = bytes;
       for (long freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
@@ -303,6 +306,7 @@ public final class Eviction {
       return owed <= 0;
     } finally {
       worker.evictionPool().spare(IntSets.EMPTY_SET);
+      outer.effects().setTargets(targets);
       outer.effects().endNested();
       outer.changes().takeOver(worker.changes());
       executor.workers().release(worker);

@@ -20,8 +20,12 @@ final class OwnKeys {
    */
   OwnKeys(@Nullable Request request) {
     if (request != null) {
-      request.route(this::add);
+      addAll(request);
     }
+  }
+
+  void addAll(Request request) {
+    request.route(this::add);
   }
 
   private void add(Request request, int argument) {

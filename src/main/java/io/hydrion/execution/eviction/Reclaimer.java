@@ -430,7 +430,11 @@ public final class Reclaimer implements DirectReclaim {
       return false;
     }
     OwnKeys own = new OwnKeys(request);
-    long kept = request.command().has(CommandFlags.DENYOOM) ? 0 : budget.limit() / 10 * 9;
+    boolean stores = request.command().has(CommandFlags.DENYOOM);
+    if (!stores && request.isNested()) {
+      own.addAll(worker.request()); // the script's or transaction's
+    }
+    long kept = stores ? 0 : budget.limit() / 10 * 9;
     LongPredicate evict =
         owed -> {
           long allowed = Math.min(owed, context.keyspace().memory() - kept);
