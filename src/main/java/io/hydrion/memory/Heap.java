@@ -1,5 +1,7 @@
 package io.hydrion.memory;
 
+import com.sun.management.GarbageCollectorMXBean;
+import com.sun.management.GcInfo;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryType;
@@ -294,7 +296,7 @@ public final class Heap {
       // The newest slabs are young. So is whatever a full old generation had no room for.
       long unaccounted = Math.max(0, usedBytes() - held);
       long unaccountedOld = OldGeneration.sum(MemoryPoolMXBean::getUsage) - held;
-      long survived = OldGeneration.sum(MemoryPoolMXBean::getCollectionUsage);
+      long survived = OldGeneration.survived();
       foreign = Math.min(foreign, unaccounted);
       freed = Math.min(freed + Math.max(0, lastHeld - held), Math.max(0, unaccountedOld - foreign));
       if (survived != lastSurvived) {
@@ -314,6 +316,15 @@ public final class Heap {
     static final long MAX =
         POOLS.stream().mapToLong(pool -> pool.getUsage().getMax()).max().orElse(-1);
 
+    /**
+     * ZGC's pools report after minor cycles too, with all garbage that these have not looked at.
+     */
+    static final @Nullable GarbageCollectorMXBean MAJOR_CYCLES =
+        ManagementFactory.getPlatformMXBeans(GarbageCollectorMXBean.class).stream()
+            .filter(collector -> collector.getName().equals("ZGC Major Cycles"))
+            .findAny()
+            .orElse(null);
+
     static long capacity() {
       return MAX > 0 ? MAX : Long.MAX_VALUE;
     }
@@ -325,9 +336,18 @@ public final class Heap {
           .toList();
     }
 
+    /** What the last collection of this generation has left in it. */
+    static long survived() {
+      if (MAJOR_CYCLES == null) {
+        return sum(MemoryPoolMXBean::getCollectionUsage);
+      }
+      GcInfo last = MAJOR_CYCLES.getLastGcInfo();
+      return last == null ? 0 : sum(pool -> last.getMemoryUsageAfterGc().get(pool.getName()));
+    }
+
     /** What the last collection has left in the young generation. */
     static long survivedOutside() {
-      return sum(YOUNG, MemoryPoolMXBean::getCollectionUsage);
+      return MAJOR_CYCLES != null ? 0 : sum(YOUNG, MemoryPoolMXBean::getCollectionUsage);
     }
 
     static long sum(Function<MemoryPoolMXBean, @Nullable MemoryUsage> figure) {

@@ -215,9 +215,7 @@ public final class RespWriter {
     byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
     return idle != null
         ? idle
-        : size > KEPT_MAX
-            ? Heap.tryBytes(size, size <= Heap.workingSetBytes())
-            : Heap.tryBytes(size);
+        : Heap.tryBytes(size, size <= Math.max(KEPT_MAX, Heap.workingSetBytes()));
   }
 
   public void ok() {

@@ -7,6 +7,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientOutput;
@@ -299,7 +300,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     repliesBytes = 0;
     Result replies = new Result(call.replies, call.repliesLength);
     PendingReplies pending = call.pendingReplies;
-    if (session.isCutOff() || (session.isClosing() && replies.length == 0)) {
+    if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
       fail(call);
     } else if (pending == null) {
       completeWhenLogged(call, replies);
@@ -312,6 +313,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
               isConfirmed ->
                   completeWhenLogged(call, isConfirmed ? replies : refuse(pending, replies)));
     }
+  }
+
+  /**
+   * A command may fail when part of its reply has gone to the sink. Stale bytes follow that part.
+   */
+  private boolean isTruncated(Result replies) {
+    return replies.length == 0
+        || (repliesMax != 0 && !Replies.areWhole(replies.array, 0, replies.length, true));
   }
 
   private static Result refuse(PendingReplies pending, Result replies) {

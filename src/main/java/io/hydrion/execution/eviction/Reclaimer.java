@@ -289,7 +289,8 @@ public final class Reclaimer implements DirectReclaim {
   /** Makes room for a large value, and for its copies in the record and the backlog. */
   public boolean makeRoomToStore(Worker worker, @Nullable Request request, long bytes) {
     Journal journal = context.journal();
-    int copies = (journal.isRead() ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
+    int copies =
+        (journal.isRead() && !BufferPool.has(bytes) ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
     return makeRoom(worker, request, bytes + bytes / 16, copies * bytes);
   }
 

@@ -18,7 +18,9 @@ import io.hydrion.util.Bytes;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
+import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.http.HttpVersion;
@@ -43,6 +45,8 @@ public final class Exchange {
 
   /** Each time that a body has grown by this much, the client's timeout starts again. */
   private static final int PROGRESS_BYTES = 64 * 1024;
+
+  private static final int PIECE_BYTES = 256 * 1024;
 
   /** Room after a body, for the rest of its command. */
   private static final int TRAILING_BYTES = 2048;
@@ -424,11 +428,33 @@ public final class Exchange {
       return;
     }
     HttpServerResponse response = head(status, contentType);
+    boolean isKept = request().version() == HttpVersion.HTTP_2;
+    if (!isKept && length > 4 * PIECE_BYTES && request().method() != HttpMethod.HEAD) {
+      response.putHeader("content-length", Integer.toString(length));
+      Promise<Void> sent = Promise.promise();
+      sent.future().onSuccess(any -> BufferPool.release(array));
+      send(bytes, array.length, all -> sendFrom(0, all, sent));
+      return;
+    }
     // Netty mostly copies it at once. A slow reader must not keep it alive beside that copy.
     WeakReference<byte[]> lent = new WeakReference<>(array);
     Handler<Void> recycle = sent -> BufferPool.release(requireNonNullElse(lent.get(), Bytes.EMPTY));
-    boolean isKept = request().version() == HttpVersion.HTTP_2;
     send(bytes, isKept ? array.length : length, all -> response.end(all).onSuccess(recycle));
+  }
+
+  /** Sends a body piece by piece, so that Netty never has a copy of all of it beside the heap. */
+  private Future<Void> sendFrom(int from, Buffer body, Promise<Void> sent) {
+    HttpServerResponse response = context.response();
+    int to = from + PIECE_BYTES;
+    if (to >= body.length()) {
+      response.end(body.slice(from, body.length())).onComplete(sent);
+    } else {
+      response
+          .write(body.slice(from, to))
+          .onSuccess(any -> connection.executeLater(() -> sendFrom(to, body, sent)))
+          .onFailure(sent::fail);
+    }
+    return sent.future();
   }
 
   private HttpServerResponse head(int status, String contentType) {

@@ -359,7 +359,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   void setReading(boolean value) {
-    requireNonNull(channel).config().setAutoRead(value);
+    if (channel instanceof SocketChannel socket && socket.isActive() && !socket.isInputShutdown()) {
+      socket.config().setAutoRead(value);
+    }
   }
 
   /** The body of a request is complete. */

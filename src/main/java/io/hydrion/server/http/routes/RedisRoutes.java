@@ -125,7 +125,10 @@ public final class RedisRoutes implements Routes {
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
     out.add('[');
     if (writeAll(writer, out) != count) {
-      throw new HttpException(400, NOT_ONE_REPLY_EACH);
+      throw exchange.isClosing()
+          ? new HttpException(
+              503, "ERR the client was closed before all of its commands had replied")
+          : new HttpException(400, NOT_ONE_REPLY_EACH);
     }
     exchange.respondJson(200, out.add(']'));
   }
