@@ -685,12 +685,18 @@ class HostilePeersTest {
     assertThat(client.dbSize()).isGreaterThan(keys * 2 / 3); // one append at a time may evict
   }
 
-  @Test
-  void largeDocumentsAtOnce_onAFullHeap_takeTurns() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void largeDocumentsAtOnce_onAFullHeap_takeTurns(boolean isChunked) throws Exception {
     start(256, "--maxmemory", "100%", "--maxmemory-policy", "allkeys-lru");
     fill(200);
-    byte[] document = new byte[3 * MB];
-    String head = "PUT /cache/a" + HEAD + PASSWORD + "Content-Length: " + document.length;
+    String text = "x".repeat(3 * MB);
+    byte[] document = Bytes.of(isChunked ? "300000\r\n" + text + "\r\n0\r\n\r\n" : text);
+    String head =
+        "PUT /cache/a"
+            + HEAD
+            + PASSWORD
+            + (isChunked ? "Transfer-Encoding: chunked" : "Content-Length: " + document.length);
     attack(httpPort, 40, send(head + "\r\n\r\n"));
     List<Callable<String>> writes = new ArrayList<>();
     for (Socket socket : sockets) {
@@ -706,6 +712,21 @@ class HostilePeersTest {
       }
     }
     assertThat(info("used_memory_dataset")).isGreaterThan(120L * MB);
+  }
+
+  @Test
+  void chunksOfOneByte_whileTheirBodiesArePaused() throws IOException {
+    start(256, "--maxmemory", "100%", "--maxmemory-policy", "allkeys-lru");
+    fill(200);
+    String head = "PUT /cache/a" + HEAD + PASSWORD + "Transfer-Encoding: chunked\r\n\r\n";
+    Attack body =
+        send(head + "8000\r\n" + "x".repeat(0x8000) + "\r\n" + "1\r\nx\r\n".repeat(40_000));
+    beginWrites(true, 100, MB, 240_000);
+    attack(httpPort, 150, body);
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+    await().until(() -> info("connected_clients") == 1);
   }
 
   @Test

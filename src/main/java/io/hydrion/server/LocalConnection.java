@@ -78,7 +78,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private volatile int servedBytes;
   private volatile long heldBytes;
-  private volatile boolean lacksMemory;
+  private volatile boolean exceedsLimit;
 
   /**
    * Replies in the first bytes of an array, which the caller may give to the {@link BufferPool}.
@@ -152,9 +152,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     heldBytes = bytes;
   }
 
-  /** Whether the client has been closed because the heap had no room for its replies. */
+  /** Whether the client has been closed for its memory, with replies within their limit. */
   public boolean lacksMemory() {
-    return lacksMemory;
+    return session.isCutOff() && !exceedsLimit;
   }
 
   public Session session() {
@@ -257,6 +257,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
     if (repliesMax != 0) {
       if (needed > repliesMax) {
+        exceedsLimit = true;
         session.cutOff();
       }
       if (session.isCutOff()) {
@@ -285,7 +286,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       array = repliesMax == 0 ? new byte[length] : BufferPool.tryTake(length);
     }
     if (array == null) {
-      lacksMemory = true;
       session.cutOff();
       return false;
     }

@@ -14,41 +14,37 @@ final class BodyAdmission {
   private final HttpClientConnection connection;
   private final HttpServerRequest request;
   private final Session account;
-  private final long declaredBytes;
+  private long expectedBytes;
   private boolean isWaiting;
   private boolean isExempt;
   private boolean hasEnded;
 
-  BodyAdmission(
-      Backend backend,
-      HttpClientConnection connection,
-      HttpServerRequest request,
-      long declaredBytes) {
+  BodyAdmission(Backend backend, HttpClientConnection connection, HttpServerRequest request) {
     this.backend = backend;
     this.connection = connection;
     this.request = request;
-    this.declaredBytes = declaredBytes;
     account = connection.memory().account();
   }
 
   /** Whether the body's buffer may grow. If not, no more of it is delivered until it may. */
-  boolean admits(int receivedBytes) {
+  boolean admits(long receivedBytes, long expectedBytes) {
+    this.expectedBytes = expectedBytes;
     account.buffers().queryBytes = receivedBytes;
     if (isExempt
-        || backend.reclaimer().largeRequests().admits(account, declaredBytes, this::resume)) {
+        || backend.reclaimer().largeRequests().admits(account, expectedBytes, this::resume)) {
       return true;
     }
     isWaiting = true;
     request.pause();
     connection.setReading(false); // Vert.x would first fill its queues
-    connection.memory().countUndelivered();
+    connection.memory().countUndelivered(true);
     awaitProgress();
     return false;
   }
 
   /** Whether keys make room for it, whatever other requests hold. */
   boolean mayEvict() {
-    return !isExempt && !isWaiting && declaredBytes < backend.context().budget().allowanceMax();
+    return !isExempt && !isWaiting && expectedBytes < backend.context().budget().allowanceMax();
   }
 
   /** Gives the client more time, which does not count while it has to wait. */
@@ -83,7 +79,7 @@ final class BodyAdmission {
       hasEnded = true;
       account.buffers().queryBytes = 0;
       account.buffers().stallsAtMillis = Long.MAX_VALUE;
-      connection.memory().allDelivered();
+      connection.memory().countUndelivered(false);
       boolean unused = backend.reclaimer().largeRequests().leave(account);
     }
   }

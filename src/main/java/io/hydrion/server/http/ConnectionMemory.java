@@ -50,9 +50,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   /** What is reported may be this much too high, so that ordinary requests report nothing. */
   private static final int SLACK_BYTES = 8192;
 
-  /** The most that Netty reads at once. */
-  private static final int READ_BYTES_MAX = 64 * 1024;
-
   /** After so many bytes, Vert.x knows the version of HTTP. */
   private static final int PREFACE_BYTES = 24;
 
@@ -69,7 +66,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private boolean isInstalled;
   private int prefaceBytes;
   private long inputBytes = CONNECTION_BYTES;
-  private long undeliveredBytes;
+  private boolean countsUndelivered;
   private long outputBytes;
   private volatile long reportedOutput;
 
@@ -141,7 +138,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       in.release();
       return;
     }
-    undeliveredBytes += undeliveredBytes > 0 ? in.readableBytes() : 0;
     // Vert.x adds its decoder as soon as it knows the version. Ours must get the rest.
     while (!findDecoder(ctx.pipeline()) && prefaceBytes < PREFACE_BYTES && in.isReadable()) {
       prefaceBytes++;
@@ -300,17 +296,14 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   }
 
   /** Counts what Vert.x queues of a paused body: Netty reads on when the client hangs up. */
-  void countUndelivered() {
-    undeliveredBytes = Math.max(undeliveredBytes, READ_BYTES_MAX);
-    report();
+  void countUndelivered(boolean value) {
+    countsUndelivered = value;
   }
 
-  void delivered(int bytes) {
-    undeliveredBytes = Math.max(0, undeliveredBytes - bytes);
-  }
-
-  void allDelivered() {
-    undeliveredBytes = 0;
+  void delivered(int chunkBytes) {
+    if (decoder != null) {
+      decoder.delivered(chunkBytes);
+    }
   }
 
   /** Counts more, or less, of what has been received. */
@@ -332,7 +325,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
     long input =
         inputBytes
-            + undeliveredBytes
+            + (decoder != null && countsUndelivered ? decoder.undeliveredBytes() : 0)
             + (decoder == null ? 0 : decoder.memory())
             + (backlog == null ? 0 : backlog.memory());
     long output =

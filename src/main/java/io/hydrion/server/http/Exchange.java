@@ -257,11 +257,6 @@ public final class Exchange {
     received = buffer;
     holdInput(buffer.array().length);
     long declared = declaredLength();
-    if (declared >= LargeRequests.MEDIUM_BYTES
-        && declared <= bodyMax
-        && request.version() != HttpVersion.HTTP_2) {
-      admission = new BodyAdmission(backend, connection, request, declared);
-    }
     awaitProgress();
     request.handler(
         chunk -> {
@@ -272,8 +267,13 @@ public final class Exchange {
             }
             connection.memory().delivered(chunk.length());
             if (buffer.array().length < start + length) {
-              boolean isAdmitted = admission == null || admission.admits((int) length);
-              grow(buffer, start + (isAdmitted ? capacityFor(length, declared) : length));
+              long capacity = capacityFor(length, declared);
+              grow(
+                  buffer,
+                  start
+                      + (isAdmitted(length, declared == 0 ? capacity : Math.min(declared, bodyMax))
+                          ? capacity
+                          : length));
             }
             buffer.add(chunk);
             if (length / PROGRESS_BYTES != (length - chunk.length()) / PROGRESS_BYTES) {
@@ -290,6 +290,18 @@ public final class Exchange {
           guard(() -> then.accept(buffer));
           endAdmission();
         });
+  }
+
+  private boolean isAdmitted(long receivedBytes, long expectedBytes) {
+    if (hasEnded
+        || expectedBytes < LargeRequests.MEDIUM_BYTES
+        || request().version() == HttpVersion.HTTP_2) {
+      return true;
+    } else if (admission == null) {
+      admission = new BodyAdmission(backend, connection, request());
+      admission.awaitProgress();
+    }
+    return admission.admits(receivedBytes, expectedBytes);
   }
 
   private void awaitProgress() {

@@ -34,6 +34,7 @@ import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.impl.HttpServerConnection;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -268,7 +269,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-    if (cause instanceof IOException) {
+    if (cause instanceof IOException || cause instanceof UncheckedIOException) {
       ctx.close();
     } else {
       ctx.fireExceptionCaught(cause);

@@ -36,6 +36,9 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
 
+  /** What has been decoded of the request being served, and has not reached its route. */
+  private long undeliveredBytes;
+
   // The head, or the trailers, being decoded.
   private long headBytes;
   private int headers;
@@ -58,7 +61,16 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   /** The oldest waiting request is being served. */
   void served() {
     Waiting oldest = waiting.poll();
-    waitingBytes -= oldest == null ? 0 : oldest.bytes;
+    undeliveredBytes = oldest == null ? 0 : oldest.bytes;
+    waitingBytes -= undeliveredBytes;
+  }
+
+  void delivered(int chunkBytes) {
+    undeliveredBytes -= CHUNK_BYTES + chunkBytes;
+  }
+
+  long undeliveredBytes() {
+    return Math.max(0, undeliveredBytes);
   }
 
   @Override
@@ -115,6 +127,8 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     if (!waiting.isEmpty()) {
       waiting.getLast().bytes += bytes;
       waitingBytes += bytes;
+    } else {
+      undeliveredBytes += CHUNK_BYTES + content;
     }
     headBytesMax = Math.max(headBytesMax, headBytes - content);
     headBytes = 0;
