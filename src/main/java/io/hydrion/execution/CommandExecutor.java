@@ -809,16 +809,23 @@ public final class CommandExecutor {
   }
 
   /** Runs a write to its end, even without room for its reply: half of one could not be logged. */
-  private static void write(
-      Request request, CommandHandler handler, RespWriter out, Effects effects) {
+  private void write(Request request, CommandHandler handler, RespWriter out, Effects effects) {
     if (effects.isKept()) {
       effects.prepare(request);
     }
     boolean hasOverflowed;
     out.deferOverflow();
+    // A command with one value stores all or nothing.
+    long bytes = request.argc() > 3 ? request.byteCount() : 0;
+    if (bytes > SlabAllocator.SMALL_MAX) {
+      slabs.promise(bytes);
+    }
     try {
       handler.handle(request, out);
     } finally {
+      if (bytes > SlabAllocator.SMALL_MAX) {
+        slabs.promise(-bytes);
+      }
       hasOverflowed = out.endDeferral();
     }
     if (hasOverflowed) {

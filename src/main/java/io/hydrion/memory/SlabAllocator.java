@@ -145,6 +145,7 @@ public final class SlabAllocator {
   private volatile long activeBytes;
   private volatile long loadBytes;
   private final AtomicLong objectBytes = new AtomicLong();
+  private final AtomicLong promisedBytes = new AtomicLong();
   private volatile boolean isStarved;
   private volatile boolean isLoading;
   private volatile boolean isZeroing;
@@ -169,6 +170,15 @@ public final class SlabAllocator {
   /** Sets where slabs are allocated in advance; by default none is. */
   public synchronized void prepareOn(Executor executor) {
     background = executor;
+  }
+
+  /**
+   * Counts more, or less, of the large writes that are running. Spans of their size may use the
+   * heap's reserve: others may have taken the room that was made for them, and they must not fail
+   * half-way.
+   */
+  public void promise(long bytes) {
+    promisedBytes.addAndGet(bytes);
   }
 
   /** While saved data is loaded, any span may use the heap's reserve: what was saved has to fit. */
@@ -277,7 +287,9 @@ public final class SlabAllocator {
     if (span == null && length <= SMALL_MAX) {
       isStarved = true;
     }
-    return span != null ? span : fromNewSlab(length, least, length <= SMALL_MAX || isLoading);
+    return span != null
+        ? span
+        : fromNewSlab(length, least, length <= SMALL_MAX + promisedBytes.get() || isLoading);
   }
 
   private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {

@@ -199,6 +199,9 @@ public final class RespWriter {
     long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
     long doubled = Math.min(buffer.length * 2L, most);
     byte[] grown = needed > most ? null : tryTake((int) Math.max(doubled, needed), most);
+    if (grown == null && needed + needed / 8 < doubled) {
+      grown = tryTake((int) (needed + needed / 8), most);
+    }
     if (grown != null) {
       System.arraycopy(buffer, 0, grown, 0, length);
       buffer = grown;

@@ -39,6 +39,14 @@ class SlabAllocatorTest {
   }
 
   @Test
+  void largeSpan_usesTheReserve_onlyForAWriteThatHasBegun() {
+    heapLeft = 3 * MB;
+    assertThat(slabs.tryAllocate(3 * MB)).isNull();
+    slabs.promise(3 * MB);
+    assertThat(slabs.tryAllocate(3 * MB)).isNotNull();
+  }
+
+  @Test
   void heapWithNothingToSpare_isAskedOnlyForWhatASpanNeeds() {
     SlabAllocator tight =
         new SlabAllocator(

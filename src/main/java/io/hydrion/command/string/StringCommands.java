@@ -310,6 +310,7 @@ public final class StringCommands {
 
   private static void getset(Request request, RespWriter out) {
     Entry entry = request.key(1);
+    out.failOnOverflow();
     replyValue(request, out, entry);
     request
         .db()
@@ -425,6 +426,7 @@ public final class StringCommands {
     }
     boolean wantsOld = (options & ExpireOptions.GET_OLD) != 0;
     if (wantsOld) {
+      out.failOnOverflow();
       replyValue(request, out, entry);
     }
     boolean found = request.db().write(entry);

@@ -28,6 +28,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongPredicate;
+import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -288,10 +289,23 @@ public final class Reclaimer implements DirectReclaim {
 
   /** Makes room for a large value, and for its copies in the record and the backlog. */
   public boolean makeRoomToStore(Worker worker, @Nullable Request request, long bytes) {
+    return makeRoom(worker, request, spanBytes(request, bytes), copies() * bytes);
+  }
+
+  private int copies() {
     Journal journal = context.journal();
-    int copies =
-        (journal.isRead() && !BufferPool.has(bytes) ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
-    return makeRoom(worker, request, bytes + bytes / 16, copies * bytes);
+    return (journal.isRead() ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
+  }
+
+  /** In a full heap, each large argument gets a slab of whole regions. */
+  private static long spanBytes(@Nullable Request request, long bytes) {
+    long large =
+        request == null
+            ? 0
+            : IntStream.range(1, request.argc())
+                .filter(i -> request.length(i) > LARGE_BYTES)
+                .count();
+    return bytes + bytes / 16 + Math.max(0, large - 1) * LARGE_BYTES;
   }
 
   @Override
@@ -447,8 +461,12 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void prepareNested(Request request) {
     long bytes = request.byteCount();
-    if (bytes > LARGE_BYTES) {
-      boolean unused = makeRoomNested(request, bytes + bytes / 16, 0);
+    if (bytes > LARGE_BYTES) { // a transaction has reserved its record
+      boolean unused =
+          makeRoomNested(
+              request,
+              spanBytes(request, bytes),
+              request.isCalledByScript() ? copies() * bytes : 0);
     }
     evictExcess(request);
   }
