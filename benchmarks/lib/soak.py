@@ -5,6 +5,7 @@ come and go. Every value that is read is verified, and a caching client of each 
 JSON documents and a Bloom filter change all the time. At the end the replica, and a restart from the log, must have the
 primary's data. Databases 2 and 3 are stores with the engines hybrid and disk. It fails for a refused write, a wrong value, or memory, threads or descriptors that leak."""
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -203,13 +204,21 @@ class Clients:
         return rate
 
 
+def descriptors(pid):
+    """Without the disk tier's data files, which come and go with compactions. One that is deleted but still open counts."""
+    count = 0
+    for name in os.listdir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            count += not os.readlink(f"/proc/{pid}/fd/{name}").endswith((".blob", ".sst"))
+    return count
+
+
 def sample(primary, replica, clients, probe):
-    count = lambda folder: len(os.listdir(f"/proc/{primary.pid}/{folder}"))
     stats = primary.call("MEMORY", "STATS")
     return {"RSS (MiB)": primary.memory_mib(), "replica's RSS (MiB)": replica.memory_mib(),
             "live data (MiB)": stats[stats.index(b"budget.keys") + 1] / MIB,
             "hit rate (%)": clients.take_hit_rate(), "p99.9 (ms)": probe.p999_ms(),
-            "threads": count("task"), "file descriptors": count("fd")}
+            "threads": len(os.listdir(f"/proc/{primary.pid}/task")), "file descriptors": descriptors(primary.pid)}
 
 
 def plot(samples, seconds):
