@@ -63,12 +63,7 @@ abstract class FullCacheFixture {
     command.addAll(List.of("server", "--save", "", "--http-port", "0", "--port", "" + port));
     command.addAll(words("--bind 127.0.0.1 " + options));
     Path out = directory.resolve("out");
-    process =
-        new ProcessBuilder(command)
-            .directory(directory.toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(out.toFile())
-            .start();
+    process = TestServers.startProcess(command, directory, out);
     await()
         .atMost(TIMEOUT)
         .failFast("the server has exited", () -> !process.isAlive())
@@ -201,8 +196,7 @@ abstract class FullCacheFixture {
   }
 
   Object call(String command) {
-    String[] words = command.split(" ", -1);
-    return client.sendCommand(() -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
+    return run(command, 0).getFirst();
   }
 
   Object callInTransaction(String command) {

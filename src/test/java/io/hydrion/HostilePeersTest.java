@@ -78,12 +78,7 @@ class HostilePeersTest {
     command.addAll(words("--requirepass secret --port " + port + " --http-port " + httpPort));
     command.addAll(List.of(options));
     Path out = directory.resolve("out");
-    process =
-        new ProcessBuilder(command)
-            .directory(directory.toFile())
-            .redirectErrorStream(true)
-            .redirectOutput(out.toFile())
-            .start();
+    process = TestServers.startProcess(command, directory, out);
     await().untilAsserted(() -> assertThat(out).content().contains("Ready to accept", "HTTP port"));
     client = login("default", "secret");
     client.aclSetUser("nobody", "on", ">x", "-@all");

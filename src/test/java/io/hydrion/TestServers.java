@@ -13,6 +13,8 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.random.RandomGenerator;
 
 /** Starts embedded servers with parts that only tests replace. */
@@ -30,6 +32,15 @@ public final class TestServers {
   public static Hydrion start(Config config, MetadataQuorum quorum) {
     return new Hydrion(
         Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), quorum));
+  }
+
+  /** Starts a process in a directory, with all its output in a file. */
+  static Process startProcess(List<String> command, Path directory, Path out) throws IOException {
+    return new ProcessBuilder(command)
+        .directory(directory.toFile())
+        .redirectErrorStream(true)
+        .redirectOutput(out.toFile())
+        .start();
   }
 
   public static Settings settings(Hydrion server) {

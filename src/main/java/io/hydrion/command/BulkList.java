@@ -1,7 +1,6 @@
 package io.hydrion.command;
 
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
@@ -72,8 +71,7 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    boolean usesReserve =
-        fullPageBytes + size <= Math.max(SlabAllocator.SMALL_MAX, Heap.workingSetBytes());
+    boolean usesReserve = Heap.isOrdinaryBuffer(fullPageBytes + size);
     byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size, usesReserve);
     full = next == null;
     page = next == null ? Bytes.EMPTY : next;

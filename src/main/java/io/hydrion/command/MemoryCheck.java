@@ -4,7 +4,6 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.CommandError;
@@ -73,8 +72,7 @@ public final class MemoryCheck {
 
   /** As {@link #forGrowing}, for pieces, of which only {@code newBytes} are yet to be allocated. */
   public static void forPieces(long heldBytes, long newBytes) {
-    // Only a server that has the JVM to itself sees what has been allocated, but not yet stored.
-    long unseen = HeapTrimmer.isRunning() ? newBytes + LARGE : heldBytes;
+    long unseen = Heap.unseenBytes(heldBytes, newBytes + LARGE);
     if (heldBytes > 2 * LARGE && !Heap.hasRoomFor(unseen)) {
       throw heldBytes <= Heap.capacity() / 4
           ? StoreFullException.beforeChanges(heldBytes + heldBytes / 4)

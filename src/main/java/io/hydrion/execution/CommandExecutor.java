@@ -546,7 +546,7 @@ public final class CommandExecutor {
         worker.storeRules().demote(request);
       }
     } catch (StoreFullException e) {
-      if (!mayRepeat || !isRepeatable(request, e, changes)) {
+      if (!mayRepeat || !isRepeatable(request, e.bytes(), changes)) {
         throw e;
       }
       return e.bytes() + 2 * request.db().draftedBytes() + SlabAllocator.SMALL_MAX;
@@ -568,8 +568,8 @@ public final class CommandExecutor {
    *
    * @param changes the worker's count of changes before the command
    */
-  private static boolean isRepeatable(Request request, StoreFullException failure, long changes) {
-    return (failure.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
+  private static boolean isRepeatable(Request request, long lackingBytes, long changes) {
+    return (lackingBytes > SlabAllocator.SMALL_MAX || request.db().hasDraft())
         && request.worker().stats().dirty == changes
         && isRepeatable(request.command());
   }
@@ -770,7 +770,7 @@ public final class CommandExecutor {
       }
     } catch (StoreFullException e) {
       effects.dropUnfinished();
-      if (mayRepeat && isRepeatable(request, e, changes) && out.drained() == drained) {
+      if (mayRepeat && isRepeatable(request, e.bytes(), changes) && out.drained() == drained) {
         out.truncate(length);
         request.worker().lackingBytes = e.bytes() + 2 * request.db().draftedBytes();
         return Handling.NO_MEMORY;
@@ -788,7 +788,7 @@ public final class CommandExecutor {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);
       if (request.worker().isCalledByScript()) {
-        if (mayRepeat && isRepeatable(request, new StoreFullException(e.bytes()), changes)) {
+        if (mayRepeat && isRepeatable(request, e.bytes(), changes)) {
           request.worker().lackingBytes = e.bytes();
           return Handling.NO_MEMORY;
         }

@@ -311,6 +311,14 @@ public final class Worker implements MessageSender {
     return command == CommandDefinition.NONE ? null : command;
   }
 
+  /**
+   * Whether a large value may go straight to the reply's sink: it is read, and no reply is held.
+   */
+  public boolean mayReplyDirectly() {
+    CommandSpec command = running();
+    return command != null && command.has(CommandFlags.READONLY) && !context.flags().holdsReplies();
+  }
+
   /** How many bytes of commands the current client has in its buffer. */
   public int inputBytes() {
     return inputBytes;

@@ -82,7 +82,11 @@ public final class BufferPool {
    * An idle array of at least this length and at most about twice that; null when there is none.
    */
   public static byte @Nullable [] reuse(int length) {
-    return reuse(length, 2L * rounded(length) + 1);
+    return reuse(length, longestFor(length));
+  }
+
+  private static long longestFor(int length) {
+    return 2L * rounded(length) + 1;
   }
 
   /** As above, with another maximum length. */
@@ -97,7 +101,7 @@ public final class BufferPool {
     }
     synchronized (BufferPool.class) {
       Integer fitting = IDLE.ceilingKey((int) length);
-      return fitting != null && fitting / 2 <= rounded((int) length);
+      return fitting != null && fitting <= longestFor((int) length);
     }
   }
 

@@ -78,8 +78,21 @@ public final class Heap {
    * How much the buffers of ordinary requests may take of a full heap. Idle ones keep that much,
    * and one that lives only for a command may take it from the reserve.
    */
-  public static long workingSetBytes() {
+  private static long workingSetBytes() {
     return capacity() / 24;
+  }
+
+  /** Whether a buffer of this size that lives only for a command may use the reserve. */
+  public static boolean isOrdinaryBuffer(long bytes) {
+    return bytes <= Math.max(SlabAllocator.SMALL_MAX, workingSetBytes());
+  }
+
+  /**
+   * How much of what a command holds is missing from the figure of used memory. Only a server that
+   * has the JVM to itself sees what has been allocated, but not yet stored.
+   */
+  public static long unseenBytes(long heldBytes, long unallocatedBytes) {
+    return HeapTrimmer.isRunning() ? unallocatedBytes : heldBytes;
   }
 
   /** About how much the servers leave of the capacity; it never waits for a collection. */

@@ -216,9 +216,7 @@ public final class RespWriter {
 
   private static byte @Nullable [] tryTake(int size, long most) {
     byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
-    return idle != null
-        ? idle
-        : Heap.tryBytes(size, size <= Math.max(KEPT_MAX, Heap.workingSetBytes()));
+    return idle != null ? idle : Heap.tryBytes(size, Heap.isOrdinaryBuffer(size));
   }
 
   public void ok() {

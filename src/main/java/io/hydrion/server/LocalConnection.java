@@ -1,7 +1,5 @@
 package io.hydrion.server;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.lifecycle.AppendLogService;
@@ -233,10 +231,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     @Override
     public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
-      CommandSpec command = worker.running();
-      if (command == null
-          || !command.has(CommandFlags.READONLY)
-          || backend.context().flags().holdsReplies()) {
+      if (!worker.mayReplyDirectly()) {
         return false;
       }
       take(bytes, length);

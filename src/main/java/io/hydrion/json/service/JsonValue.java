@@ -6,7 +6,6 @@ import io.hydrion.json.JsonBudget;
 import io.hydrion.json.JsonException;
 import io.hydrion.json.JsonTextReader;
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
@@ -90,8 +89,7 @@ public final class JsonValue implements ObjectValue {
 
   /** The check for what a server has stored before, which may use the reserve of the heap. */
   static void checkHeap(long heldBytes, long newBytes) {
-    // Only a server that has the JVM to itself sees what has been allocated, but not yet stored.
-    if (!Heap.hasReserveFor(HEADROOM + (HeapTrimmer.isRunning() ? newBytes : heldBytes))) {
+    if (!Heap.hasReserveFor(HEADROOM + Heap.unseenBytes(heldBytes, newBytes))) {
       throw StoreFullException.beforeChanges(HEADROOM + heldBytes);
     }
   }

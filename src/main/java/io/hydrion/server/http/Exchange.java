@@ -268,12 +268,8 @@ public final class Exchange {
             connection.memory().delivered(chunk.length());
             if (buffer.array().length < start + length) {
               long capacity = capacityFor(length, declared);
-              grow(
-                  buffer,
-                  start
-                      + (isAdmitted(length, declared == 0 ? capacity : Math.min(declared, bodyMax))
-                          ? capacity
-                          : length));
+              long expected = declared == 0 ? capacity : Math.min(declared, bodyMax);
+              grow(buffer, start + (isAdmitted(length, expected) ? capacity : length));
             }
             buffer.add(chunk);
             if (length / PROGRESS_BYTES != (length - chunk.length()) / PROGRESS_BYTES) {

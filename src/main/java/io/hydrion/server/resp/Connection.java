@@ -6,7 +6,6 @@ import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.acl.User;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.ReplySink;
@@ -399,12 +398,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** Declines when the reply may still have to be replaced by an error. */
   @Override
   public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
-    CommandSpec command = loop.worker.running();
-    if (command == null
-        || !command.has(CommandFlags.READONLY)
-        || isReplica
-        || isExpecting()
-        || backend.context().flags().holdsReplies()) {
+    if (!loop.worker.mayReplyDirectly() || isReplica || isExpecting()) {
       return false;
     }
     write(bytes, length);
