@@ -19,7 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -112,13 +112,16 @@ public class ReplicationTest {
     RandomCommands known = new RandomCommands(random.split(), true);
     for (int i = 0; i < commands; i++) {
       String[] words = random.nextBoolean() ? known.next() : known.of(ReplayedLogTest.FORMS);
-      if (Collections.disjoint(List.of(words), NOT_ALIKE)
-          && Collections.disjoint(List.of(words), leftOut)) {
+      if (!hasAny(words, NOT_ALIKE) && !hasAny(words, leftOut)) {
         assertThat(client.call(random.nextInt(10) == 0 ? inScript(words) : words))
             .isNotEqualTo(RawSocket.CLOSED);
       }
     }
     client.call("EXEC");
+  }
+
+  private static boolean hasAny(String[] words, List<String> wanted) {
+    return Arrays.stream(words).anyMatch(word -> wanted.stream().anyMatch(word::equalsIgnoreCase));
   }
 
   /** A script that changes two keys besides. */

@@ -39,6 +39,7 @@ import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.FileUtils;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -270,7 +271,7 @@ class VotersTest {
     for (int i = 0; i < 15; i++) {
       var unused = old.propose(share("large", i + "x".repeat(100_000)));
     }
-    await().atMost(PATIENCE).until(() -> old.diskError() != null);
+    awaitAmidDiskErrors().until(() -> old.diskError() != null);
     for (Path obstacle : obstacles) {
       Files.deleteIfExists(obstacle);
     }
@@ -283,9 +284,13 @@ class VotersTest {
     assertThat(node.problem()).isNull();
   }
 
+  /** Ratis closes a log that it cannot write, and its own threads may then die of that. */
+  private static ConditionFactory awaitAmidDiskErrors() {
+    return await().atMost(PATIENCE).dontCatchUncaughtExceptions();
+  }
+
   private void checkUntil(Callable<Boolean> condition) {
-    await()
-        .atMost(PATIENCE)
+    awaitAmidDiskErrors()
         .until(
             () -> {
               nodes.forEach(Voters::check);
