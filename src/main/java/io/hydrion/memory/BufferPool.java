@@ -4,6 +4,8 @@ import io.hydrion.util.Bytes;
 import java.lang.ref.SoftReference;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -65,7 +67,9 @@ public final class BufferPool {
    * usable.
    */
   public static byte @Nullable [] tryAllocate(int length) {
-    return length < POOLED_MIN ? new byte[length] : Heap.tryBytes(length, true);
+    return length < POOLED_MIN
+        ? new byte[length]
+        : Heap.tryAllocate(length, true, () -> new byte[length]);
   }
 
   /**
@@ -152,7 +156,17 @@ public final class BufferPool {
         .addLast(new Idle(new SoftReference<>(array), array.length, System.nanoTime()));
     idleBytes += array.length;
     while (idleBytes - IDLE.lastKey() > IDLE_BYTES_MAX) {
-      drop(IDLE.firstKey());
+      dropOldest();
+    }
+  }
+
+  private static void dropOldest() {
+    Deque<Idle> arrays =
+        Collections.min(IDLE.values(), Comparator.comparingLong(each -> each.getFirst().sinceNs));
+    int length = arrays.removeFirst().length;
+    idleBytes -= length;
+    if (arrays.isEmpty()) {
+      IDLE.remove(length);
     }
   }
 

@@ -114,7 +114,7 @@ public final class Heap {
   }
 
   private static boolean fits(long bytes) {
-    if (fitsBesideGarbage(bytes)) {
+    if (fitsBesideGarbage(bytes) || (!HeapTrimmer.isRunning() && fitsBesideLive(bytes))) {
       return true;
     }
     long workingSet = workingSetBytes(); // the next requests would allocate it again
@@ -130,6 +130,10 @@ public final class Heap {
       HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes));
       return fitsBesideGarbage(bytes);
     }
+    return fitsBesideLive(bytes);
+  }
+
+  private static boolean fitsBesideLive(long bytes) {
     return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());
   }
 
@@ -196,7 +200,9 @@ public final class Heap {
 
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
   public static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
-    return tryAllocate(length, usesReserve, () -> new byte[length]);
+    return length < SMALL
+        ? new byte[length]
+        : tryAllocate(length, usesReserve, () -> new byte[length]);
   }
 
   /**
@@ -208,7 +214,7 @@ public final class Heap {
   }
 
   /**
-   * As {@link #tryBytes(int, boolean)}, for anything.
+   * As {@link #tryBytes(int, boolean)}, for anything, and also checked when it is small.
    *
    * @param length the most bytes that the allocation needs at a time
    * @param allocation must neither wait nor ask the heap itself, since others may wait for it

@@ -78,7 +78,7 @@ public final class SlabAllocator {
   private static final class HeapSource implements Source {
     @Override
     public byte @Nullable [] allocate(int length, boolean usesReserve) {
-      return Heap.tryBytes(length, usesReserve);
+      return Heap.tryAllocate(length, usesReserve, () -> new byte[length]);
     }
 
     @Override

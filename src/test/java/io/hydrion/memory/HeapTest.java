@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,17 +47,30 @@ class HeapTest {
       // Their first calls load classes, which take some of the heap too.
       runCommands(client, "before");
       List<byte[]> ballast = new ArrayList<>();
-      for (System.gc(); Heap.usedBytes() < Heap.capacity(); System.gc()) {
-        long left = Heap.capacity() - Heap.usedBytes();
-        for (long i = 0; i <= left >> 20; i++) {
-          ballast.add(new byte[(1 << 20) - Heap.ARRAY_HEADER]);
-        }
-      }
+      fill(ballast, Heap.capacity());
       long uncounted = Heap.capacity() - Heap.heldBytes() + BufferPool.idleBytes();
       Heap.addHolder(() -> ballast.isEmpty() ? 0 : uncounted);
       assertThat(Heap.hasRoomFor(4 << 20)).isFalse();
       runCommands(client, "after");
       assertThat(server.store().get(Bytes.of("large"))).hasSize(16 << 20);
+
+      // A replica's full sync takes the reserve too. A new client has no buffer for replies yet.
+      BufferPool.clear();
+      fill(ballast, (Heap.capacity() + Runtime.getRuntime().maxMemory()) / 2 + (1 << 20));
+      Heap.addHolder(Heap::capacity);
+      assertThat(Heap.isExhausted()).isTrue();
+      try (RawSocket operator = new RawSocket(server.port())) {
+        assertThat(operator.call("INFO")).contains("role:master");
+      }
+    }
+  }
+
+  private static void fill(List<byte[]> ballast, long usedBytes) {
+    for (System.gc(); Heap.usedBytes() < usedBytes; System.gc()) {
+      long left = usedBytes - Heap.usedBytes();
+      for (long i = 0; i <= left >> 20; i++) {
+        ballast.add(new byte[(1 << 20) - Heap.ARRAY_HEADER]);
+      }
     }
   }
 
