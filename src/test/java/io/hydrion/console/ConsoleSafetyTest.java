@@ -74,6 +74,52 @@ class ConsoleSafetyTest extends ConsoleFixture {
   }
 
   @Test
+  void changeOfALimit_turnsNoEvictionOn() {
+    call("CONFIG", "SET", "maxmemory", "14mb");
+    call("STORE.CREATE", "orders");
+    open("stores?store=default");
+    browser.sees("noeviction");
+    browser.click("Change the limit");
+    browser.type("Limit", "64mb");
+    browser.confirm("Change");
+    browser.sees("of 64 MB");
+    assertThat(call("CONFIG", "GET", "maxmemory")).endsWith(" " + (64 << 20));
+
+    browser.click("orders");
+    browser.sees("Limits of orders");
+    browser.click("Change the limit");
+    browser.type("Limit", "4mb");
+    browser.confirm("Change");
+    browser.sees("of 4 MB");
+    assertThat(call("STORE.INFO", "orders")).contains("policy noeviction");
+  }
+
+  @Test
+  void value_isReadAgain_afterAnOutageOrAChangeWithoutAnAnswer() {
+    call("SET", "k", "before the outage");
+    open("keys?key=k");
+    browser.sees("before the outage");
+    browser.run("window.real = fetch; window.fetch = () => Promise.reject(new Error())");
+    browser.sees("Disconnected");
+    call("SET", "k", "after the outage");
+    browser.run("window.fetch = real");
+    browser.sees("after the outage");
+
+    browser.click("Delete");
+    browser.run(
+        """
+        window.fetch = async (path, options) => {
+          const response = await real(path, options);
+          return new TextDecoder().decode(options.body).includes('UNLINK') ? Promise.reject(new Error()) : response;
+        };
+        """);
+    browser.click("Delete");
+    browser.sees("may have been made");
+    browser.click("Cancel");
+    browser.sees("There is no such key");
+  }
+
+  @Test
   void polling_goesOnAfterAFailure() {
     open("activity");
     browser.sees("client|list");

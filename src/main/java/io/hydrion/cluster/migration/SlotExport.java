@@ -7,6 +7,7 @@ import io.hydrion.replication.BacklogReader;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -322,7 +323,8 @@ public final class SlotExport {
           .ask(to, message.toBytes(), timeoutMillis)
           .get(timeoutMillis, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
-      throw new IOException("node " + to + " does not take the slots: " + e.getCause(), e);
+      throw new IOException(
+          "node " + to + " does not take the slots: " + OsErrors.withoutClasses(e), e);
     } catch (StoreFullException e) {
       throw new IOException(e.getMessage(), e);
     } catch (TimeoutException e) {

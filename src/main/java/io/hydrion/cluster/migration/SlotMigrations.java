@@ -473,6 +473,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           .join();
       return null;
     } catch (CompletionException e) {
+      if (cluster.view().self() instanceof Node now && now.primary() == null) {
+        return null; // its primary has failed meanwhile, and the voters have chosen this node
+      }
       LOG.warn("The primary has not handed over: {}", String.valueOf(e.getCause()));
       return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE";
     }

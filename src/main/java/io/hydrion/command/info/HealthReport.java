@@ -76,12 +76,16 @@ final class HealthReport {
     AppendLogService log = sources.persistence().durability();
     if (log.failure() instanceof LogFailure failure) {
       String problem = "The append log cannot be written: " + failure.text() + ".";
-      found.add(critical("log-failed", problem, REPAIR_DISK));
+      found.add(
+          critical(
+              "log-failed", problem, REPAIR_DISK + " Until then, even deletions are refused."));
     }
     if (!sources.persistence().rdbSaver().stats().lastWorked()) {
       String remedy = REPAIR_DISK + " Then run BGSAVE.";
       String effect =
-          sources.persistence().rdbSaver().refusesWrites() ? ", so writes are refused." : ".";
+          sources.persistence().rdbSaver().refusesWrites()
+              ? ", so writes are refused, even deletions."
+              : ".";
       found.add(critical("save-failed", "The last snapshot has failed" + effect, remedy));
     }
     if (!log.aofRewriter().stats().lastWorked()) {

@@ -21,6 +21,7 @@ import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.EncryptionException;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -292,7 +293,7 @@ final class StreamRouter {
     try {
       answer = ByteBuffer.wrap(asked.join());
     } catch (CompletionException e) {
-      throw new IOException("another node has not answered: " + e.getCause(), e);
+      throw new IOException("another node has not answered: " + OsErrors.withoutClasses(e), e);
     }
     byte status = answer.get();
     if (status == TOO_LARGE) {

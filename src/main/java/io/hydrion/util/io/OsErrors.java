@@ -6,6 +6,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.util.concurrent.TimeoutException;
 
 /** The operating system's messages for file errors. */
 public final class OsErrors {
@@ -21,6 +22,13 @@ public final class OsErrors {
   public static String reason(Throwable e) {
     String message = String.valueOf(e.getMessage());
     return message.substring(message.lastIndexOf(": ") + 1).trim();
+  }
+
+  /** The message of a failure, without the names of classes that wrapping it has added. */
+  public static String withoutClasses(Throwable e) {
+    return String.valueOf(e.getMessage())
+        .replace(TimeoutException.class.getName(), "timed out")
+        .replaceAll("\\b(java|io|org)\\.[\\w.$]+Exception: ", "");
   }
 
   /** The message alone. */

@@ -1,9 +1,9 @@
 // The frame around the views: login, navigation, the theme, and whether the server answers.
 import {render} from 'preact';
-import {orElse, pipeline, request, setLogin} from './api.js';
+import {Failure, orElse, pipeline, request, setLogin} from './api.js';
 import {escaped} from './bytes.js';
 import {DialogHost} from './dialog.js';
-import {forgetKept, link, useEffect, useLoad, useRoute, useState} from './hooks.js';
+import {forgetKept, link, reloadAll, useEffect, useLoad, useRoute, useState} from './hooks.js';
 import {Empty, html, Icon, IconButton, Notice, Problem} from './ui.js';
 import {useErrorBoundary} from './preact-hooks.js';
 import {Activity} from './activity.js';
@@ -82,6 +82,7 @@ function Shell({user, onLogout}) {
   const route = useRoute();
   const {title, View} = VIEWS.find(({view}) => view === route.view) ?? {};
   const health = useLoad(() => request('health', {signal: AbortSignal.timeout(5000)}), [], 3000);
+  useEffect(() => health.error && reloadAll, [!health.error]); // when it is back
   useEffect(() => {
     addEventListener('keydown', shortcut);
     return () => removeEventListener('keydown', shortcut);
@@ -119,20 +120,20 @@ function Shell({user, onLogout}) {
 
 function App() {
   const [{user, reason}, setSession] = useState({}); // user is null while nobody is logged in
-  const logOut = () => {
+  const logOut = reason => {
     setLogin(null);
     forgetKept();
-    setSession({user: null});
+    setSession(last => ({user: null, reason: last.user ? reason : last.reason}));
   };
   useEffect(() => {
-    addEventListener('unauthorized', logOut);
+    addEventListener('unauthorized', () => logOut(new Failure('ERR The server no longer accepts your login.')));
     whoAmI('default').then(
       user => setSession({user}),
       error => setSession({user: null, reason: error.code === 'WRONGPASS' ? null : error}));
   }, []);
   return user === null
     ? html`<${Login} key=${!reason} reason=${reason} onLogin=${user => setSession({user})} />`
-    : user !== undefined && html`<${Shell} user=${user} onLogout=${logOut} />`;
+    : user !== undefined && html`<${Shell} user=${user} onLogout=${() => logOut(null)} />`;
 }
 
 root.dataset.theme = localStorage.getItem('theme') ?? '';

@@ -6,6 +6,7 @@ import {count, counted, size} from './format.js';
 import {link, useLoad} from './hooks.js';
 import {Badge, Card, Empty, html, Loaded, Meter, Notice, Page, Stat, Table} from './ui.js';
 import {SLOTS} from './walk.js';
+import {ClusterWarnings} from './warnings.js';
 
 const POLL_MILLIS = 2000;
 
@@ -88,11 +89,12 @@ function Nodes({cluster, onChange}) {
   const weakest = Math.min(...cluster.shards.map(({tolerance}) => tolerance ?? 0), cluster.quorumTolerance);
   return html`
     ${cluster.problems.map(problem => html`<${Notice} tone="warning" title=${problem} />`)}
+    <${ClusterWarnings} />
     <div class="stats">
       <${Stat} label="State" value=${cluster.state === 'ok' ? 'Serving' : 'Down'} note="epoch ${cluster.epoch}" />
       <${Stat} label="Nodes" value=${cluster.members.length} note="${cluster.leader ? '' : 'at least '}${cluster.members.filter(({failed}) => failed).length} failed" />
       <${Stat} label="Shards" value=${cluster.shards.length} note=${counted(cluster.shards.reduce((sum, {slots}) => sum + slots, 0), 'slot')} />
-      <${Stat} label="Voters" value=${cluster.voters.length} note=${cluster.leader ? `led by ${address(nodeOf(cluster.leader))}` : 'no leader'} />
+      <${Stat} label="Voters" value=${cluster.voters.length || '–'} note=${cluster.leader ? `led by ${address(nodeOf(cluster.leader))}` : 'no leader'} />
       <${Stat} label="Failures it can take" value=${Math.max(0, weakest)} note="of any nodes" />
     </div>
     ${cluster.moves.length > 0 && html`

@@ -1,10 +1,12 @@
 // Modal dialogs: forms, and the confirmation of what cannot be undone.
 import {escaped, plainText, unescaped, utf8} from './bytes.js';
 import {size} from './format.js';
-import {useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {reloadAll, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
 import {html, Loaded, Problem} from './ui.js';
 
 const SHOWN_BYTES = 256 << 10;
+
+const mayHaveRun = error => error?.mayHaveRun || error?.code === 'UNCONFIRMED';
 
 /** Shows an element that contains a Dialog; null closes it. */
 export let showDialog;
@@ -28,6 +30,9 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
       dialog.current?.close();
     } catch (error) {
       setState({error});
+      if (mayHaveRun(error)) {
+        dialog.current?.addEventListener('close', reloadAll);
+      }
     }
   };
   return html`
@@ -36,7 +41,7 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
         <h2>${title}</h2>
         ${children}
         ${error && html`<${Problem} error=${error} />`}
-        ${(error?.mayHaveRun || error?.code === 'UNCONFIRMED') && html`<p>The change may have been made all the same. Look before you repeat it.</p>`}
+        ${mayHaveRun(error) && html`<p>The change may have been made all the same. Look before you repeat it.</p>`}
         <div class="tools">
           <button type="button" onClick=${() => dialog.current.close()}>${action ? 'Cancel' : 'Close'}</button>
           ${action && html`<button class=${isDanger ? 'danger' : 'primary'} disabled=${isBusy || !isReady}>${confirm}</button>`}

@@ -26,6 +26,7 @@ export function useLoad(load, inputs, every) {
   const id = JSON.stringify(inputs);
   const [state, setState] = useState({});
   const [round, setRound] = useState(0);
+  const reload = () => setRound(last => last + 1);
   useEffect(() => {
     const abort = new AbortController();
     const signal = abort.signal;
@@ -43,11 +44,15 @@ export function useLoad(load, inputs, every) {
           setState({id, data: wait && previous, error});
         }
       }
+      addEventListener('outdated', reload, {signal});
     })().catch(error => signal.aborted || reportError(error));
     return () => abort.abort();
   }, [id, round]);
-  return {...(state.id === id && state), reload: () => setRound(last => last + 1)};
+  return {...(state.id === id && state), reload};
 }
+
+/** Loads again whatever does not poll. */
+export const reloadAll = () => dispatchEvent(new Event('outdated'));
 
 const kept = new Map();
 

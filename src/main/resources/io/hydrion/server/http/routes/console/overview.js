@@ -1,10 +1,10 @@
 // Is it healthy?
 import {call, infoFields, onNode, toMap} from './api.js';
-import {message} from './bytes.js';
 import {Chart} from './chart.js';
 import {compact, count, duration, nanos, percent, size} from './format.js';
 import {useLoad} from './hooks.js';
-import {Card, Empty, html, Loaded, NodePicker, Notice, Page, Stat, Tabs} from './ui.js';
+import {Card, Empty, html, Loaded, NodePicker, Page, Stat, Tabs} from './ui.js';
+import {Warnings} from './warnings.js';
 
 const POLL_MILLIS = 2000;
 const SAMPLES_MAX = 1800;
@@ -28,16 +28,6 @@ function thinned(history) {
     const known = group.map(at => values[at]).filter(value => value !== null);
     return known.length === 0 ? null : COUNTS.includes(name) ? known.reduce((a, b) => a + b) : Math.max(...known);
   }));
-}
-
-function Warnings({node}) {
-  const warnings = useLoad(({signal}) => call(onNode(node, ['INFO.WARNINGS']), {signal}), [node], POLL_MILLIS);
-  return html`
-    <${Loaded} from=${warnings} needs="+info.warnings">${list => list.length === 0
-      ? !warnings.error && html`<${Notice} tone="good" title="Healthy. The server has no warnings." />`
-      : list.map(toMap).map(({severity, problem, remedy}) => html`
-        <${Notice} tone=${severity === 'critical' ? 'bad' : 'warning'} title=${message(problem)}>${message(remedy)}<//>`)}
-    <//>`;
 }
 
 function Figures({history, minutes}) {

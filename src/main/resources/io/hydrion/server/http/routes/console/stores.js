@@ -21,7 +21,8 @@ const usage = (used, limit) => html`
 function asRest(store, list, info) {
   const rest = (total, field) => Math.max(0, list.reduce((left, other) => (other === store ? left : left - other[field]), +total));
   return {
-    ...store, serverLimit: +info.maxmemory || 0,
+    ...store, isRest: true, serverLimit: +info.maxmemory_effective || 0,
+    rejected_writes: +(info.errorstat_OOM?.split('=')[1] ?? 0),
     hits: rest(info.keyspace_hits, 'hits'), misses: rest(info.keyspace_misses, 'misses'), evicted_keys: rest(info.evicted_keys, 'evicted_keys'),
   };
 }
@@ -78,28 +79,39 @@ function HotKeys() {
     <//>`;
 }
 
-function Details({store, onChange}) {
+function Details({store, node, onChange}) {
+  const policy = store.policy === 'auto' && !store.maxmemory ? store.info.maxmemory_policy : store.policy;
   const alter = () => ask({
-    title: `The memory limit of ${store.name}`, confirm: 'Change', isDanger: true,
-    text: 'A size such as 200mb, or 0 for none. A lower limit may evict keys at once.',
-    fields: [{label: 'Limit', value: store.maxmemory}],
-    action: limit => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit]).then(onChange),
+    confirm: 'Change', isDanger: true,
+    ...(store.isRest ? {
+      title: 'The memory limit of the server',
+      text: 'This sets maxmemory: a size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
+      fields: [{label: 'Limit', value: store.info.maxmemory}],
+      action: limit => call(['CONFIG', 'SET', 'maxmemory', limit]).then(onChange),
+    } : {
+      title: `The memory limit of ${store.name}`,
+      text: 'A size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
+      fields: [{label: 'Limit', value: store.maxmemory}, {label: 'Policy', value: policy ?? 'noeviction'}],
+      // A first limit would turn the policy "auto" into one that evicts.
+      action: (limit, chosen) => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit, ...(chosen === store.policy ? [] : ['POLICY', chosen])]).then(onChange),
+    }),
   });
   return html`
     <div class="grid two">
       <${Card} title="Hit rate over memory: ${store.name}"><${Curve} store=${store} /><//>
-      <${Card} title="Limits of ${store.name}" tools=${html`<button onClick=${alter}>Change the limit</button>`}>
+      <${Card} title="Limits of ${store.name}" tools=${!(store.isRest && node) && html`<button onClick=${alter}>Change the limit</button>`}>
         <${Facts} facts=${{
-          Memory: store.maxmemory ? size(store.maxmemory) : store.serverLimit ? `the server's ${size(store.serverLimit)}` : 'no limit',
+          Memory: store.maxmemory ? size(store.maxmemory) : 'no limit of its own',
+          'Memory of the server': size(+store.info.maxmemory_effective),
           Disk: store.engine === 'memory' ? 'not used' : store.maxdisk ? size(store.maxdisk) : 'no limit',
           'Default TTL': store.ttl ? duration(1000 * store.ttl) : 'none',
-          Policy: store.policy,
+          Policy: policy ?? "the server's",
           Compression: store.compression,
           Persisted: store.persist,
           'Keys that expire': count(store.expires),
           Hits: count(store.hits),
           Misses: count(store.misses),
-          'Rejected writes': count(store.rejected_writes),
+          [store.isRest ? 'OOM errors of the server' : 'Rejected writes']: count(store.rejected_writes),
           ...(store.tier_status && {'Disk tier': escaped(store.tier_status)}),
         }} />
       <//>
@@ -112,9 +124,10 @@ export function Stores({route: {store: chosen, node}}) {
   const stores = useLoad(async ({signal}) => {
     const names = pairs(await call(['STORE.LIST'], {signal})).map(([name]) => name);
     // The totals come first, or what the stores count meanwhile would seem to be of database 0.
-    const [info] = await pipeline([onNode(node, ['INFO', 'stats', 'memory'])], {signal});
-    const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(toMap);
-    return list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, infoFields(orElse(info, ''))) : store));
+    const [reply] = await pipeline([onNode(node, ['INFO', 'stats', 'memory', 'errorstats'])], {signal});
+    const info = infoFields(orElse(reply, ''));
+    const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(store => ({...toMap(store), info}));
+    return list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, info) : store));
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
   return html`
@@ -133,7 +146,7 @@ export function Stores({route: {store: chosen, node}}) {
               {title: 'Evicted', kind: 'number', by: store => store.evicted_keys, cell: store => count(store.evicted_keys)},
             ]} />
           <//>
-          ${shown && html`<${Details} store=${shown} onChange=${stores.reload} />`}`;
+          ${shown && html`<${Details} store=${shown} node=${node} onChange=${stores.reload} />`}`;
       }}<//>
     <//>`;
 }

@@ -69,6 +69,7 @@ export function Problem({error, needs, retry}) {
       <${Notice} tone="denied" icon="lock" title="Your user is not allowed to do this">
         ${error.message.replace('NOPERM ', '')}.
         ${needs && !error.message.includes('access database') && html` An administrator can allow it with the ACL rules <code>${needs}</code>.`}
+        ${retry && html` <button class="link" onClick=${retry}>Try again</button>`}
       <//>`;
   }
   const again = retry && (isTransient(error) ? ' Trying again…' : html` <button class="link" onClick=${retry}>Try again</button>`);
