@@ -350,9 +350,11 @@ class HostilePeersTest {
         socket -> {
           RawHttp2 http2 = new RawHttp2(socket, 0);
           http2.sync();
-          int stream = call(http2, "/eventstore.EventStore/AppendMany", "identity");
-          http2.data(stream, batches.toByteArray(), 5);
-          http2.data(stream, new byte[900_000], 1);
+          for (int i = 0; i < 15; i++) {
+            int stream = call(http2, "/eventstore.EventStore/AppendMany", "identity");
+            http2.data(stream, batches.toByteArray(), 5);
+            http2.data(stream, new byte[60_000], 1);
+          }
           http2.sync();
         });
     assertClientsAreClosed();

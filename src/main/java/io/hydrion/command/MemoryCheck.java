@@ -91,15 +91,21 @@ public final class MemoryCheck {
   }
 
   /**
-   * Refuses a command that is about to {@link Request#await} while others that do hold half of the
-   * heap that the keys leave.
+   * Makes room for a command that is about to {@link Request#await}. It is refused while others
+   * that do hold half of the heap that the keys leave, and as much as all clients may.
    */
   public static void forWaiting(Request request) {
+    if (request.byteCount() <= WAITING_FREE || request.isRetry()) {
+      return;
+    }
     MemoryBudget budget = request.worker().context().budget();
-    if (request.byteCount() > WAITING_FREE
-        && !request.isRetry()
-        && budget.read(Part.WAITING) > budget.spare() / 2) {
+    long waiting = budget.read(Part.WAITING);
+    if (waiting <= budget.spare() / 2) {
+      return;
+    } else if (waiting > budget.crowdAllowance()) {
       throw new CommandError("OOM too many large commands are waiting; try again");
+    } else if (!Heap.hasRoomFor(2 * LARGE)) {
+      throw StoreFullException.beforeChanges(2 * LARGE);
     }
   }
 

@@ -290,9 +290,8 @@ public final class Engine implements AutoCloseable {
     return withWorker(worker -> reclaimer.makeRoomForReply(worker, bytes, true));
   }
 
-  private boolean makeRoomForRows(long bytes, long httpBytes, long waitingBytes) {
-    return withWorker(
-        worker -> reclaimer.makeRoomForRequest(worker, null, bytes, httpBytes, waitingBytes));
+  private boolean makeRoomForRows(long bytes, long waitingBytes) {
+    return withWorker(worker -> reclaimer.makeRoomForRequest(worker, null, bytes, waitingBytes));
   }
 
   private boolean withWorker(Predicate<Worker> step) {

@@ -793,6 +793,10 @@ public final class CommandExecutor {
           return Handling.NO_MEMORY;
         }
         out.error("OOM there is no room for the reply to the script's command");
+      } else if (e.bytes() > 0
+          && out.drained() == drained
+          && request.command().has(CommandFlags.READONLY)) {
+        out.error("OOM there is no room for the reply");
       } else {
         session.closeAfterReply();
       }

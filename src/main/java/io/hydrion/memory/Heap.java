@@ -60,6 +60,7 @@ public final class Heap {
   // Guarded by LOCK.
 
   private static long lastSurvived;
+  private static long lastFullCollections;
   private static long lastHeld;
   private static long foreign;
 
@@ -316,9 +317,15 @@ public final class Heap {
       long unaccounted = Math.max(0, usedBytes() - held);
       long unaccountedOld = OldGeneration.sum(MemoryPoolMXBean::getUsage) - held;
       long survived = OldGeneration.survived();
+      long fullCollections = OldGeneration.fullCollections();
+      boolean isExact = fullCollections != lastFullCollections;
+      lastFullCollections = fullCollections;
+      if (isExact) { // else errors would add up, until the host has no memory left
+        freed = 0;
+      }
       foreign = Math.min(foreign, unaccounted);
       freed = Math.min(freed + Math.max(0, lastHeld - held), Math.max(0, unaccountedOld - foreign));
-      if (survived != lastSurvived) {
+      if (isExact || survived != lastSurvived) {
         foreign =
             Math.clamp(survived + OldGeneration.survivedOutside() - held - freed, 0, unaccounted);
       }
@@ -338,11 +345,21 @@ public final class Heap {
     /**
      * ZGC's pools report after minor cycles too, with all garbage that these have not looked at.
      */
-    static final @Nullable GarbageCollectorMXBean MAJOR_CYCLES =
-        ManagementFactory.getPlatformMXBeans(GarbageCollectorMXBean.class).stream()
-            .filter(collector -> collector.getName().equals("ZGC Major Cycles"))
-            .findAny()
-            .orElse(null);
+    static final @Nullable GarbageCollectorMXBean MAJOR_CYCLES = collector("ZGC Major Cycles");
+
+    /** The collector that leaves no garbage. The serial and parallel ones do, to move less. */
+    static final @Nullable GarbageCollectorMXBean FULL = collector("G1 Old Generation");
+
+    private static @Nullable GarbageCollectorMXBean collector(String name) {
+      return ManagementFactory.getPlatformMXBeans(GarbageCollectorMXBean.class).stream()
+          .filter(collector -> collector.getName().equals(name))
+          .findAny()
+          .orElse(null);
+    }
+
+    static long fullCollections() {
+      return FULL == null ? 0 : FULL.getCollectionCount();
+    }
 
     static long capacity() {
       return MAX > 0 ? MAX : Long.MAX_VALUE;

@@ -18,6 +18,9 @@ public final class RespDecoder {
    * and however long the command, and nothing is allocated by a length that a client declares: the
    * argument arrays grow with the arguments received.
    */
+  /** The name that a command gets when its bytes have been dropped for lack of memory. */
+  public static final String DROPPED = "(dropped for lack of memory)";
+
   private static final int LINE_MAX = 64 * 1024;
   private static final int UNAUTHENTICATED_ARGUMENTS_MAX = 10;
   private static final int UNAUTHENTICATED_BULK_MAX = 16 * 1024;
@@ -90,6 +93,18 @@ public final class RespDecoder {
    */
   public long declaredLength() {
     return bulkLength < 0 ? 0 : (long) resume + bulkLength + 2;
+  }
+
+  /**
+   * Gives up the incomplete command, within an argument.
+   *
+   * @return what to pass instead of its bytes up to {@link #declaredLength}
+   */
+  public byte[] dropCommand() {
+    byte[] head =
+        Bytes.of("*" + remaining + "\r\n$" + DROPPED.length() + "\r\n" + DROPPED + "\r\n");
+    reset();
+    return head;
   }
 
   /**

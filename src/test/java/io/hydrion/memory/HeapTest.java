@@ -6,14 +6,43 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
+import java.lang.ref.Reference;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 /** What still works when the slabs have taken all of the heap that they may. */
 class HeapTest {
   @Test
   void ordinaryCommands_workInAFullHeap() throws Exception {
+    runInSmallHeap(HeapTest.class);
+  }
+
+  @Test
+  void whatSurvivesAFullCollection_isNotTakenForGarbage() throws Exception {
+    runInSmallHeap(BuffersInUse.class);
+  }
+
+  /** Buffers leave the pool, as slabs leave the store, but they stay alive. */
+  static final class BuffersInUse {
+    static void main() {
+      List<byte[]> buffers = new ArrayList<>();
+      AtomicLong held = new AtomicLong(100 << 20);
+      Heap.addHolder(held::get);
+      fill(buffers, 200 << 20);
+      Heap.sample();
+      held.set(0);
+      assertThat(Heap.hasRoomFor(50 << 20)).isTrue();
+
+      System.gc();
+
+      assertThat(Heap.hasRoomFor(50 << 20)).isFalse();
+      Reference.reachabilityFence(buffers);
+    }
+  }
+
+  private static void runInSmallHeap(Class<?> main) throws Exception {
     Process process =
         new ProcessBuilder(
                 ProcessHandle.current().info().command().orElse("java"),
@@ -22,7 +51,7 @@ class HeapTest {
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
-                HeapTest.class.getName())
+                main.getName())
             .redirectErrorStream(true)
             .start();
     String output = Bytes.string(process.getInputStream().readAllBytes());
@@ -55,12 +84,20 @@ class HeapTest {
       assertThat(server.store().get(Bytes.of("large"))).hasSize(16 << 20);
 
       // A replica's full sync takes the reserve too. A new client has no buffer for replies yet.
+      String unbuffered = "FLUSHALL\r\n".repeat(10_000);
       BufferPool.clear();
       fill(ballast, (Heap.capacity() + Runtime.getRuntime().maxMemory()) / 2 + (1 << 20));
       Heap.addHolder(Heap::capacity);
       assertThat(Heap.isExhausted()).isTrue();
       try (RawSocket operator = new RawSocket(server.port())) {
         assertThat(operator.call("INFO")).contains("role:master");
+        assertThat(operator.call("CONFIG", "SET", "maxmemory-policy", "noeviction")).contains("OK");
+        assertThat(operator.call("MULTI")).startsWith("+OK");
+        assertThat(operator.call("MSET", "a", unbuffered, "b", unbuffered, "c", "1"))
+            .startsWith("-OOM");
+        assertThat(operator.call("EXEC")).startsWith("-EXECABORT");
+        assertThat(operator.call("SET", "a", unbuffered)).startsWith("-OOM");
+        assertThat(operator.call("EXISTS", "a", "b", "c", "large")).isEqualTo(":1\r\n");
       }
     }
   }

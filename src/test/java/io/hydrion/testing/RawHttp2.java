@@ -34,7 +34,9 @@ public final class RawHttp2 {
   private final DataInputStream in;
   private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
   private int nextStream = 1;
-  private long window = 65_535;
+
+  /** What the server has granted less what has been sent, by stream; 0 is the connection. */
+  private final Map<Integer, Integer> credits = new HashMap<>();
 
   /**
    * @param ownWindow how many bytes of each response the server may send
@@ -72,13 +74,18 @@ public final class RawHttp2 {
     int size = Math.min(frameBytes, FRAME_MAX);
     for (int at = 0; at < bytes.length; at += size) {
       int length = Math.min(size, bytes.length - at);
-      while (window < length) {
+      while (Math.min(window(0), window(stream)) < length) {
         flush();
         readFrame();
       }
-      window -= length;
+      credits.merge(0, -length, Integer::sum);
+      credits.merge(stream, -length, Integer::sum);
       frame(DATA, 0, stream, Bytes.copy(bytes, at, length));
     }
+  }
+
+  private int window(int stream) {
+    return 65_535 + credits.getOrDefault(stream, 0);
   }
 
   /** Ends a request, and sends all that is unsent. */
@@ -140,8 +147,10 @@ public final class RawHttp2 {
     int flags = in.readUnsignedByte();
     int stream = in.readInt();
     byte[] payload = in.readNBytes(first >>> 8);
-    if (type == WINDOW_UPDATE && stream == 0) {
-      window += ByteBuffer.wrap(payload).getInt();
+    if (type == WINDOW_UPDATE) {
+      credits.merge(stream, ByteBuffer.wrap(payload).getInt(), Integer::sum);
+    } else if (type == RST_STREAM) {
+      credits.put(stream, 1 << 30); // the server drops the rest
     } else if (type == SETTINGS && flags != ACK) {
       frame(SETTINGS, ACK, 0, Bytes.EMPTY);
     }

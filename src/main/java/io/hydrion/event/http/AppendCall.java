@@ -132,6 +132,7 @@ final class AppendCall {
   private void respond() {
     while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
       List<Proto.AppendResult> results = pending.remove().results;
+      call.exchange.endTurn();
       long held = (long) RESULT_BYTES * results.size();
       if (call.isOver()) {
         sent(held);

@@ -79,7 +79,9 @@ final class CountedRequest extends HttpServerRequestWrapper {
       isRefused = untaken > REFLECTION_BYTES_MAX;
     } else {
       exchange.holdWithRequest(memory(untaken) - memory(before));
+      boolean unused = exchange.isAdmitted(memory(untaken), 2 * memory(untaken));
       isRefused = memory(untaken) > memory(before) && !exchange.makeRoom(memory(untaken));
+      exchange.progress(chunk.length());
     }
     if (isRefused) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
@@ -124,6 +126,7 @@ final class CountedRequest extends HttpServerRequestWrapper {
   void taken(int payloadBytes) {
     long before = untaken;
     untaken = Math.max(0, untaken - PREFIX_BYTES - payloadBytes);
+    exchange.arrived();
     exchange.holdWithRequest(memory(untaken) - memory(before));
   }
 }

@@ -8,9 +8,12 @@ import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcMessage;
 import io.vertx.grpc.common.GrpcStatus;
+import io.vertx.grpc.common.impl.GrpcReadStreamBase;
 import io.vertx.grpc.server.GrpcServerRequest;
 import io.vertx.grpc.server.GrpcServerResponse;
 import java.io.IOException;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Objects;
@@ -31,6 +34,9 @@ final class GrpcCall {
 
   /** A message is copied when it is taken, when it is parsed, and for the store. */
   private static final int COPIES = 3;
+
+  /** Vert.x keeps the last message for as long as its call is open, where nothing counts it. */
+  private static final VarHandle LAST_MESSAGE = lastMessage();
 
   final Exchange exchange;
   private final CountedRequest input;
@@ -76,6 +82,15 @@ final class GrpcCall {
     request.invalidMessageHandler(invalid -> failAsTooLong());
   }
 
+  private static VarHandle lastMessage() {
+    try {
+      return MethodHandles.privateLookupIn(GrpcReadStreamBase.class, MethodHandles.lookup())
+          .findVarHandle(GrpcReadStreamBase.class, "last", GrpcMessage.class);
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("another version of Vert.x", e);
+    }
+  }
+
   boolean isOver() {
     return isOver;
   }
@@ -117,6 +132,7 @@ final class GrpcCall {
 
   private void arrived(GrpcMessage message) {
     only = null;
+    LAST_MESSAGE.set(request, (GrpcMessage) null);
     if (isOver || (waiting.isEmpty() && !isCompressed(message))) {
       long unused = deliver(message);
     } else {

@@ -17,6 +17,7 @@ import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespDecoder;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.time.LogThrottle;
@@ -95,6 +96,9 @@ final class CommandPreconditions {
       context.audit().denied(session.actor(), "cross-protocol", null);
       session.cutOff();
       return null;
+    }
+    if (row == null && request.is(0, RespDecoder.DROPPED)) {
+      return reject(session, worker, null, Errors.OUT_OF_MEMORY);
     }
     CommandSpec command = row == null ? null : request.resolve(row);
     if (command == null || !command.accepts(request.argc())) {
@@ -238,9 +242,7 @@ final class CommandPreconditions {
     if (!request.hasFlag(CommandFlags.NO_MULTI)) {
       return reclaimer.makeRoomOnHeap(worker, request, bytes);
     }
-    // Over HTTP it is in memory as a body, and as a command in an array from the pool.
-    long httpBytes = request.session().isHttp ? 4L * request.byteCount() : 0;
-    return reclaimer.makeRoomForRequest(worker, request, bytes, httpBytes);
+    return reclaimer.makeRoomForRequest(worker, request, bytes, 0);
   }
 
   private @Nullable CommandSpec queue(

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
@@ -44,17 +45,30 @@ public final class LargeRequests {
 
   private static final long WARNING_MILLIS = 60_000;
 
-  /** Told on any thread when a client that had to wait may go on; must not block. */
-  @FunctionalInterface
-  public interface Resume {
+  /** A RESP connection, or one request over HTTP. Any thread calls its methods; none may block. */
+  public interface Sender {
+    /** Its connection, which is closed if that stalls. */
+    Session session();
+
+    /** Flows take turns; see {@link Session#flow}. */
+    default List<String> flow() {
+      return session().flow();
+    }
+
+    /** How much of its request is counted among the clients' memory already. */
+    default long heldBytes() {
+      return session().buffers().queryCapacity + session().queuedBytes();
+    }
+
     /**
-     * @param isExempt whether it need not ask again for this request; it then evicts no keys
+     * Tells that it may go on after it had to wait.
+     *
+     * @param isExempt whether it need not ask again for this request
      */
-    void run(boolean isExempt);
+    void resume(boolean isExempt);
   }
 
-  private record Waiter(
-      Session session, List<?> flow, long bytes, long wastedBefore, Resume resume) {}
+  private record Waiter(Sender sender, List<?> flow, long bytes, long wastedBefore) {}
 
   private final MemoryBudget budget;
   private final ClientMemory clients;
@@ -62,13 +76,13 @@ public final class LargeRequests {
   private final Clock clock;
 
   @GuardedBy("this")
-  private final FairQueue<Session> queue = new FairQueue<>();
+  private final FairQueue<Sender> queue = new FairQueue<>();
 
   @GuardedBy("this")
-  private final Map<Session, Waiter> waiters = new LinkedHashMap<>();
+  private final Map<Sender, Waiter> waiters = new LinkedHashMap<>();
 
   /** Whose turn it is; null: nobody's, and nobody waits. Changed under the lock. */
-  private volatile @Nullable Session current;
+  private volatile @Nullable Sender current;
 
   @GuardedBy("this")
   private long turnBeganMillis;
@@ -94,35 +108,35 @@ public final class LargeRequests {
    * Whether a client may go on sending a request of this size, which includes what it has queued in
    * a transaction. Other nodes never wait: they have admitted it. {@link #leave} must follow.
    */
-  public boolean admits(Session session, long bytes, Resume resume) {
-    if (session.peer() != Session.Peer.CLIENT || fits(session, bytes, 0)) {
+  public boolean admits(Sender sender, long bytes) {
+    if (sender.session().peer() != Session.Peer.CLIENT || fits(sender, bytes, 0)) {
       return true;
     }
     synchronized (this) {
       if (current == null) {
-        beginTurn(session, bytes);
-      } else if (current != session && !waiters.containsKey(session)) {
-        Waiter waiter = new Waiter(session, session.flow(), bytes, wastedMillis, resume);
-        waiters.put(session, waiter);
-        queue.add(waiter.flow, session);
+        beginTurn(sender, bytes);
+      } else if (current != sender && !waiters.containsKey(sender)) {
+        Waiter waiter = new Waiter(sender, sender.flow(), bytes, wastedMillis);
+        waiters.put(sender, waiter);
+        queue.add(waiter.flow, sender);
       }
-      return current == session;
+      return current == sender;
     }
   }
 
   /**
-   * Whether clients hold a third of their allowance at most: an array from the pool may be twice as
-   * long as is counted, and those who wait hold some, too. For a large request, there must also be
-   * room to copy all that is under way.
+   * Whether clients and their waiting commands hold a third of their allowance at most: an array
+   * from the pool may be twice as long as is counted, and those who wait hold some, too. For a
+   * large request, there must also be room to copy all that is under way.
    *
    * @param promised the bytes of other requests that are about to go on
    */
-  private boolean fits(Session session, long bytes, long promised) {
-    long more = promised + bytes - held(session);
+  private boolean fits(Sender sender, long bytes, long promised) {
+    long more = promised + bytes - sender.heldBytes();
     if (bytes < LARGE_BYTES && more <= 0) {
       return true; // it has been counted in full when it was admitted
     }
-    return clients.total() + more <= clients.bound() / 3
+    return clients.total() + budget.read(Part.WAITING) + more <= clients.bound() / 3
         && (bytes < LARGE_BYTES || COPIES * (budget.inTransit() + more) <= budget.spare());
   }
 
@@ -131,15 +145,15 @@ public final class LargeRequests {
    *
    * @return whether memory is so short that requests take turns
    */
-  public boolean leave(Session session) {
+  public boolean leave(Sender sender) {
     if (current == null) {
       return false;
     }
     synchronized (this) {
-      if (current == session) {
+      if (current == sender) {
         passTurn();
       } else {
-        resume(session, false);
+        resume(sender, false);
       }
       return current != null;
     }
@@ -152,18 +166,19 @@ public final class LargeRequests {
 
   /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
   synchronized void tick() {
-    Session session = current;
-    if (session == null) {
+    Sender sender = current;
+    if (sender == null) {
       return;
     }
     long promised = 0; // each reads on before it asks again, so not all may count on the same room
     for (Waiter waiter : List.copyOf(waiters.values())) {
-      if (fits(waiter.session, waiter.bytes, promised)) {
+      if (fits(waiter.sender, waiter.bytes, promised)) {
         promised += waiter.bytes;
-        resume(waiter.session, false);
+        resume(waiter.sender, false);
       }
     }
     long now = clock.monotonicMillis();
+    Session session = sender.session();
     if (session.halt() == Session.Halt.POSTPONED
         && (flags.restrictions() & ServerFlags.PAUSED) != 0) {
       turnBeganMillis = now; // no key could be evicted for the next one
@@ -200,7 +215,7 @@ public final class LargeRequests {
           waiters.size());
     }
     // The waiters' own buffers may be all that there is, so they do not count here.
-    long buffered = waiters.keySet().stream().mapToLong(LargeRequests::held).sum();
+    long buffered = waiters.keySet().stream().mapToLong(Sender::heldBytes).sum();
     long most =
         Math.min(
             budget.spare() + buffered,
@@ -213,25 +228,21 @@ public final class LargeRequests {
     for (Waiter waiter : overdue) {
       room -= waiter.bytes;
       if (room >= 0) {
-        resume(waiter.session, true);
+        resume(waiter.sender, true);
       }
     }
   }
 
-  private static long held(Session session) {
-    return session.buffers().queryCapacity + session.queuedBytes();
-  }
-
   @GuardedBy("this")
-  private void beginTurn(Session session, long bytes) {
-    current = session;
+  private void beginTurn(Sender sender, long bytes) {
+    current = sender;
     turnBeganMillis = clock.monotonicMillis();
     turnMillis = bytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS;
   }
 
   @GuardedBy("this")
   private void passTurn() {
-    Session next = queue.poll();
+    Sender next = queue.poll();
     if (next == null) {
       current = null;
     } else {
@@ -241,11 +252,11 @@ public final class LargeRequests {
   }
 
   @GuardedBy("this")
-  private void resume(Session session, boolean isExempt) {
-    Waiter waiter = waiters.remove(session);
+  private void resume(Sender sender, boolean isExempt) {
+    Waiter waiter = waiters.remove(sender);
     if (waiter != null) {
-      queue.remove(waiter.flow, session);
-      waiter.resume.run(isExempt);
+      queue.remove(waiter.flow, sender);
+      sender.resume(isExempt);
     }
   }
 }

@@ -319,27 +319,19 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   /**
-   * Makes room for copies of a large request. No key is evicted while other requests and responses
-   * take the room.
+   * Makes room for copies of a large request; slow readers give way first. Requests take turns, but
+   * a turn may run out: no key is evicted while those that wait to be stored have piled up.
    *
-   * @param httpBytes how much the request itself holds of {@link Part#HTTP}, at most
+   * @param waitingBytes how much the request itself holds of {@link Part#WAITING}, at most
    */
   public boolean makeRoomForRequest(
-      Worker worker, @Nullable Request request, long bytes, long httpBytes) {
-    return makeRoomForRequest(worker, request, bytes, httpBytes, 0);
-  }
-
-  /** As above, for a request that also holds so much of {@link Part#WAITING}. */
-  public boolean makeRoomForRequest(
-      Worker worker, @Nullable Request request, long bytes, long httpBytes, long waitingBytes) {
+      Worker worker, @Nullable Request request, long bytes, long waitingBytes) {
     if (Heap.hasRoomFor(bytes)) {
       return true;
     }
-    long others =
-        Math.max(0, budget.read(Part.HTTP) - httpBytes)
-            + budget.read(Part.APPENDS)
-            + Math.max(0, budget.read(Part.WAITING) - waitingBytes);
-    if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
+    boolean unused = context.clientMemory().closeSlowReaders();
+    long others = budget.read(Part.APPENDS) + Math.max(0, budget.read(Part.WAITING) - waitingBytes);
+    if (others > context.clientMemory().bound()) {
       return false;
     }
     HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request

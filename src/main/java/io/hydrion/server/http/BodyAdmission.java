@@ -4,83 +4,131 @@ import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.server.Backend;
 import io.hydrion.session.Session;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpVersion;
+import java.util.List;
 
 /**
- * Pauses a large HTTP/1 body while {@link LargeRequests} has no memory for it, as for RESP. Belongs
- * to the event loop of its connection.
+ * Holds a large body or gRPC message back while {@link LargeRequests} has no memory for it, as for
+ * RESP. HTTP/1 is not read from then. An HTTP/2 stream gets no more flow-control window, so the
+ * other streams of its connection go on. Belongs to the event loop of its connection.
  */
-final class BodyAdmission {
+final class BodyAdmission implements LargeRequests.Sender {
   private final Backend backend;
   private final HttpClientConnection connection;
   private final HttpServerRequest request;
-  private final Session account;
-  private long expectedBytes;
+  private final List<String> flow;
+  private final Runnable onResume;
+  private volatile long heldBytes;
+  private long stallsAtMillis;
   private boolean isWaiting;
   private boolean isExempt;
-  private boolean hasEnded;
+  private boolean hasArrived;
 
-  BodyAdmission(Backend backend, HttpClientConnection connection, HttpServerRequest request) {
+  /**
+   * @param onResume runs when the client may send again
+   */
+  BodyAdmission(
+      Backend backend,
+      HttpClientConnection connection,
+      HttpServerRequest request,
+      List<String> flow,
+      Runnable onResume) {
     this.backend = backend;
     this.connection = connection;
     this.request = request;
-    account = connection.memory().account();
-  }
-
-  /** Whether the body's buffer may grow. If not, no more of it is delivered until it may. */
-  boolean admits(long receivedBytes, long expectedBytes) {
-    this.expectedBytes = expectedBytes;
-    account.buffers().queryBytes = receivedBytes;
-    if (isExempt
-        || backend.reclaimer().largeRequests().admits(account, expectedBytes, this::resume)) {
-      return true;
-    }
-    isWaiting = true;
-    request.pause();
-    connection.setReading(false); // Vert.x would first fill its queues
-    connection.memory().countUndelivered(true);
+    this.flow = flow;
+    this.onResume = onResume;
     awaitProgress();
-    return false;
   }
 
-  /** Whether keys make room for it, whatever other requests hold. */
-  boolean mayEvict() {
-    return !isExempt && !isWaiting && expectedBytes < backend.context().budget().allowanceMax();
+  @Override
+  public Session session() {
+    return connection.memory().account();
+  }
+
+  @Override
+  public List<String> flow() {
+    return flow;
+  }
+
+  @Override
+  public long heldBytes() {
+    return heldBytes;
+  }
+
+  /** Whether its buffer may grow. If not, only what is under way arrives until it may. */
+  boolean admits(long bufferBytes, long expectedBytes) {
+    heldBytes = bufferBytes;
+    if (!isWaiting
+        && !isExempt
+        && !backend.reclaimer().largeRequests().admits(this, expectedBytes)) {
+      setWaiting(true);
+    }
+    return !isWaiting;
+  }
+
+  boolean isWaiting() {
+    return isWaiting;
+  }
+
+  boolean hasArrived() {
+    return hasArrived;
+  }
+
+  boolean holdsUpOthers() {
+    return backend.reclaimer().largeRequests().waiting() > 0;
+  }
+
+  private void setWaiting(boolean value) {
+    isWaiting = value;
+    awaitProgress();
+    if (value) {
+      connection.bodyReceived(); // the wait is not the client's fault
+      connection.memory().setWindow(request, 0);
+    } else {
+      onResume.run();
+    }
+    if (request.version() == HttpVersion.HTTP_2) {
+      return;
+    }
+    connection.setReading(!value); // Vert.x would first fill its queues
+    if (value) {
+      connection.memory().countUndelivered(true);
+      request.pause();
+    } else {
+      request.resume();
+    }
   }
 
   /** Gives the client more time, which does not count while it has to wait. */
   void awaitProgress() {
-    if (isWaiting) {
-      connection.bodyReceived();
-    } else {
-      connection.awaitBody();
-    }
-    long now = backend.context().clock().monotonicMillis();
-    account.buffers().stallsAtMillis =
-        isWaiting ? Long.MAX_VALUE : now + LargeRequests.PATIENCE_MILLIS;
+    stallsAtMillis = backend.context().clock().monotonicMillis() + LargeRequests.PATIENCE_MILLIS;
+    connection.memory().setArriving(this, !isWaiting && !hasArrived);
   }
 
-  /** For any thread. */
-  private void resume(boolean exempts) {
+  long stallsAtMillis() {
+    return stallsAtMillis;
+  }
+
+  /** All of it has arrived. It keeps its turn until it has been stored. */
+  void arrived() {
+    hasArrived = true;
+    connection.memory().setArriving(this, false);
+  }
+
+  @Override
+  public void resume(boolean exempts) {
     connection.executeLater(
         () -> {
-          isWaiting = false;
           isExempt = exempts;
-          connection.setReading(true);
-          if (!hasEnded) {
-            awaitProgress();
-          }
-          request.resume();
+          setWaiting(false);
         });
   }
 
-  /** Lets other requests have their turn. */
-  void end() {
-    if (!hasEnded) {
-      hasEnded = true;
-      account.buffers().queryBytes = 0;
-      account.buffers().stallsAtMillis = Long.MAX_VALUE;
-      connection.memory().countUndelivered(false);
-      boolean unused = backend.reclaimer().largeRequests().leave(account);
-    }
+  /** Lets other requests have their turn; returns whether any has it now. */
+  boolean end() {
+    arrived();
+    connection.memory().countUndelivered(false);
+    return backend.reclaimer().largeRequests().leave(this);
   }
 }

@@ -16,6 +16,7 @@ import io.netty.handler.codec.http2.Http2ConnectionAdapter;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2HeadersEncoder;
+import io.netty.handler.codec.http2.Http2LocalFlowController;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.handler.ssl.SslHandler;
 import io.vertx.core.http.HttpConnection;
@@ -23,7 +24,9 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.impl.VertxHttpRequestDecoder;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +62,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** What the request of each open HTTP/2 stream takes, by the stream's id. */
   private final Map<Integer, Long> streams = new HashMap<>();
+
+  /** The large bodies that the client is free to send. */
+  private final Set<BodyAdmission> arriving = new HashSet<>();
 
   private @Nullable RequestDecoder decoder;
   private @Nullable Http2ConnectionHandler http2;
@@ -293,6 +299,36 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   /** Stands for the connection in the accounts of memory. */
   Session account() {
     return account;
+  }
+
+  /** Records whether more of a large body is expected. A connection stalls when all of them do. */
+  void setArriving(BodyAdmission body, boolean isExpected) {
+    if (isExpected) {
+      arriving.add(body);
+    } else {
+      arriving.remove(body);
+    }
+    account.buffers().queryBytes = arriving.isEmpty() ? 0 : inputBytes;
+    account.buffers().stallsAtMillis =
+        arriving.stream().mapToLong(BodyAdmission::stallsAtMillis).max().orElse(Long.MAX_VALUE);
+  }
+
+  /** Sets how many bytes of an HTTP/2 request may be under way. What has been granted still is. */
+  void setWindow(HttpServerRequest request, int bytes) {
+    Http2Stream stream = http2 == null ? null : http2.connection().stream(request.streamId());
+    if (http2 == null || stream == null || !stream.state().remoteSideOpen()) {
+      return;
+    }
+    Http2LocalFlowController windows = http2.decoder().flowController();
+    int delta = bytes - windows.initialWindowSize(stream);
+    if (delta != 0) {
+      try {
+        windows.incrementWindowSize(stream, delta);
+        socket.channel().flush();
+      } catch (Http2Exception e) {
+        socket.close();
+      }
+    }
   }
 
   /** Counts what Vert.x queues of a paused body: Netty reads on when the client hangs up. */

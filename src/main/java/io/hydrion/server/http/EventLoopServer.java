@@ -22,8 +22,8 @@ final class EventLoopServer extends VerticleBase {
   /** How many requests an HTTP/2 connection may have under way. */
   private static final int STREAMS_MAX = 100;
 
-  /** How much an HTTP/2 client may send before it is read. */
-  private static final int WINDOW = 1 << 20;
+  /** How much an HTTP/2 client may send before it is read. A stream begins with 64 KB. */
+  static final int WINDOW = 1 << 20;
 
   /** The limits of {@link RequestDecoder}. */
   static final HttpServerOptions DECODING =
@@ -68,10 +68,7 @@ final class EventLoopServer extends VerticleBase {
     HttpServerOptions options =
         new HttpServerOptions(DECODING)
             .setHandle100ContinueAutomatically(true)
-            .setInitialSettings(
-                new Http2Settings()
-                    .setMaxConcurrentStreams(STREAMS_MAX)
-                    .setInitialWindowSize(WINDOW))
+            .setInitialSettings(new Http2Settings().setMaxConcurrentStreams(STREAMS_MAX))
             .setHttp2ConnectionWindowSize(WINDOW)
             .setPerFrameWebSocketCompressionSupported(false)
             .setPerMessageWebSocketCompressionSupported(false)

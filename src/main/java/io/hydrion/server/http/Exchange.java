@@ -1,6 +1,7 @@
 package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
+import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -15,6 +16,7 @@ import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
@@ -69,7 +71,10 @@ public final class Exchange {
   /** The buffer that the body is read into, which is counted as input. */
   private @Nullable OutputBuffer received;
 
-  /** Null unless the body is large, and can be paused. */
+  private boolean isReceivingBody;
+  private long arrivedBytes;
+
+  /** Null unless the body is large. */
   private @Nullable BodyAdmission admission;
 
   /** What {@link #hold} has counted. */
@@ -90,7 +95,7 @@ public final class Exchange {
     RequestGuard.adopt(context, session.session());
     context.addEndHandler(
         any -> {
-          endAdmission();
+          endTurn();
           holdInput(-inputBytes);
           end();
         });
@@ -148,11 +153,7 @@ public final class Exchange {
 
   /** Makes room on the heap, by eviction if need be; false when there is none. */
   public boolean makeRoom(long bytes) {
-    if (admission != null && admission.mayEvict()) { // it has waited for the other bodies
-      return connection.makeRoom(bytes, Long.MAX_VALUE);
-    }
-    // A body is counted as input. A gRPC message is not, and is in memory up to twice.
-    return connection.makeRoom(bytes, received == null ? 2 * bytes : inputBytes);
+    return connection.makeRoom(bytes);
   }
 
   /** As {@link #makeRoom}, but fails the request. */
@@ -255,6 +256,7 @@ public final class Exchange {
     HttpServerRequest request = context.request();
     int start = buffer.length();
     received = buffer;
+    isReceivingBody = true;
     holdInput(buffer.array().length);
     long declared = declaredLength();
     awaitProgress();
@@ -269,12 +271,13 @@ public final class Exchange {
             if (buffer.array().length < start + length) {
               long capacity = capacityFor(length, declared);
               long expected = declared == 0 ? capacity : Math.min(declared, bodyMax);
-              grow(buffer, start + (isAdmitted(length, expected) ? capacity : length));
+              boolean isAdmitted = isAdmitted(buffer.array().length, expected);
+              grow(
+                  buffer,
+                  start + (isAdmitted ? capacity : Math.min(capacity, length + length / 8)));
             }
             buffer.add(chunk);
-            if (length / PROGRESS_BYTES != (length - chunk.length()) / PROGRESS_BYTES) {
-              awaitProgress();
-            }
+            progress(chunk.length());
           } catch (HttpException refusal) {
             buffer.release();
             refuseBody(request, refusal);
@@ -282,36 +285,69 @@ public final class Exchange {
         });
     request.endHandler(
         end -> {
+          isReceivingBody = false;
           connection.bodyReceived();
+          arrived();
           guard(() -> then.accept(buffer));
-          endAdmission();
         });
   }
 
-  private boolean isAdmitted(long receivedBytes, long expectedBytes) {
-    if (hasEnded
-        || expectedBytes < LargeRequests.MEDIUM_BYTES
-        || request().version() == HttpVersion.HTTP_2) {
+  /**
+   * Whether there is memory for a body or message of this length, in bytes. If not, the client is
+   * held back until there is, and only what is under way still arrives.
+   */
+  public boolean isAdmitted(long bufferBytes, long expectedBytes) {
+    if (hasEnded || expectedBytes < LargeRequests.MEDIUM_BYTES) {
       return true;
     } else if (admission == null) {
-      admission = new BodyAdmission(backend, connection, request());
-      admission.awaitProgress();
+      admission = new BodyAdmission(backend, connection, request(), flow(), this::awaitProgress);
     }
-    return admission.admits(receivedBytes, expectedBytes);
+    return admission.admits(bufferBytes, expectedBytes);
+  }
+
+  /** Records that more of the request has arrived. */
+  public void progress(int chunkBytes) {
+    arrivedBytes += chunkBytes;
+    if (arrivedBytes / PROGRESS_BYTES != (arrivedBytes - chunkBytes) / PROGRESS_BYTES) {
+      awaitProgress();
+    }
   }
 
   private void awaitProgress() {
-    if (admission == null) {
-      connection.awaitBody();
-    } else {
+    if (admission != null && admission.isWaiting()) {
+      return;
+    }
+    connection.memory().setWindow(request(), window());
+    if (admission != null) {
       admission.awaitProgress();
+    }
+    if (isReceivingBody && !hasEnded) {
+      connection.awaitBody();
     }
   }
 
-  private void endAdmission() {
+  /** It grows as in TCP's slow start, so that a stream that has to wait has little under way. */
+  private int window() {
+    if (admission != null && !isReceivingBody && admission.holdsUpOthers()) {
+      return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE; // the next message needs a new turn
+    }
+    return Math.clamp(
+        Long.highestOneBit(arrivedBytes), DEFAULT_WINDOW_SIZE, EventLoopServer.WINDOW);
+  }
+
+  /** Records that the body, or the last message so far, is complete. */
+  public void arrived() {
     if (admission != null) {
-      admission.end();
+      admission.arrived();
+    }
+  }
+
+  /** Ends its turn or its wait: the body or a message has been stored, or given up. */
+  public void endTurn() {
+    if (admission != null) {
+      boolean isShort = admission.end();
       admission = null;
+      connection.memory().setWindow(request(), isShort ? DEFAULT_WINDOW_SIZE : window());
     }
   }
 
@@ -410,7 +446,8 @@ public final class Exchange {
         ? new HttpException(400, "ERR the replies exceed http-max-body-size")
         : new HttpException(
             503,
-            "ERR the commands were given up: " + (failure == null ? "" : failure.getMessage()));
+            "ERR the commands were given up: "
+                + (failure == null ? "" : OsErrors.withoutClasses(failure)));
   }
 
   private void guard(Runnable step) {
@@ -476,6 +513,7 @@ public final class Exchange {
 
   private void send(Buffer bytes, int length, Function<Buffer, Future<Void>> sender) {
     ConnectionMemory memory = connection.memory();
+    endTurn();
     holdInput(-inputBytes);
     if (length > PROGRESS_BYTES) {
       memory.addOutput(length); // this may close the client, which saves Netty's copy

@@ -250,12 +250,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   /** See {@link Exchange#makeRoom}. */
-  boolean makeRoom(long bytes, long heldBytes) {
+  boolean makeRoom(long bytes) {
     Worker own = requireNonNull(worker);
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomForRequest(own, null, bytes, heldBytes);
+        : backend.reclaimer().makeRoomForRequest(own, null, bytes, 0);
   }
 
   /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */

@@ -271,7 +271,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** Runs the commands of a read, and keeps the rest; false when the client has been closed. */
   private boolean receive(ByteBuf in, int n) {
-    if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
+    if (input.length() == 0 && session.halt() == Session.Halt.NONE && !input.isSkipping()) {
       // Nothing is pending, so nothing is unfinished either.
       byte[] scratch = loop.scratch(n);
       in.getBytes(in.readerIndex(), scratch, 0, n);

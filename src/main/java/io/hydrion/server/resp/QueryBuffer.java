@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * What a client has sent and has not been run yet. It stops reading from the socket while {@link
  * LargeRequests} has no memory for the request. Belongs to the connection's event loop.
  */
-final class QueryBuffer {
+final class QueryBuffer implements LargeRequests.Sender {
   private static final Logger LOG = LogManager.getLogger(QueryBuffer.class);
 
   /** A shorter array is kept when it is empty. */
@@ -37,6 +37,9 @@ final class QueryBuffer {
   private byte[] array = Bytes.EMPTY;
   private int from;
   private int to;
+
+  /** How much of a dropped argument is still to come. The array has what stands in for it. */
+  private long skippedBytes;
 
   /** Whether {@link LargeRequests} may know of the current request. */
   private boolean hasAsked;
@@ -84,12 +87,47 @@ final class QueryBuffer {
 
   /** Adds the last bytes of a read; false when the client has been closed instead. */
   boolean append(ByteBuf read, int count) {
-    if (array.length - to < count && !makeRoom(count)) {
-      return false;
+    if (isSkipping()) {
+      return skip(read, count);
+    } else if (array.length - to < count && !makeRoom(count)) {
+      return !session.isCutOff() && dropCommand() && skip(read, count);
     }
     read.getBytes(read.writerIndex() - count, array, to, count);
     to += count;
     return true;
+  }
+
+  /** Whether an argument that has found no room is still arriving. */
+  boolean isSkipping() {
+    return skippedBytes > 0;
+  }
+
+  /**
+   * Lets a command that has no room get an error; false when the client has been closed instead.
+   */
+  private boolean dropCommand() {
+    long missing = session.decoder().declaredLength() - length();
+    if (missing <= 0 || session.peer() != Session.Peer.CLIENT) {
+      LOG.warn("Closing client {}: no room for its query buffer", session.address());
+      session.cutOff();
+      channel.close();
+      return false;
+    }
+    skippedBytes = missing;
+    from = to;
+    replace(session.decoder().dropCommand());
+    session.buffers().queryCapacity = 0;
+    return true;
+  }
+
+  private boolean skip(ByteBuf read, int count) {
+    int skipped = (int) Math.min(count, skippedBytes);
+    skippedBytes -= skipped;
+    if (isSkipping()) {
+      return true;
+    }
+    to = array.length; // only now: some clients fail on a reply to what they are still sending
+    return append(read, count - skipped);
   }
 
   /** Drops the bytes before an offset in the array: their commands have run. */
@@ -134,9 +172,9 @@ final class QueryBuffer {
     if (!hasAsked || session.queuedBytes() > 0) {
       return;
     }
-    boolean isShort = backend.reclaimer().largeRequests().leave(session);
+    boolean isShort = backend.reclaimer().largeRequests().leave(this);
     reads.setExact(isShort);
-    if (isShort && length() < array.length / 2) {
+    if (isShort && !isSkipping() && length() < array.length / 2) {
       replace(new byte[length()]);
       session.buffers().queryCapacity = length();
     }
@@ -160,7 +198,7 @@ final class QueryBuffer {
     replace(Bytes.EMPTY);
     session.buffers().queryCapacity = 0;
     if (hasAsked) {
-      boolean unused = backend.reclaimer().largeRequests().leave(session);
+      boolean unused = backend.reclaimer().largeRequests().leave(this);
     }
   }
 
@@ -184,7 +222,7 @@ final class QueryBuffer {
     return target != null;
   }
 
-  /** An array for at least this many bytes; null when the client has been closed instead. */
+  /** An array for at least this many bytes; null without room, or if the client has been closed. */
   private byte @Nullable [] newArray(long needed) {
     ClientMemory clients = backend.context().clientMemory();
     int size = Math.clamp(session.decoder().bufferLength(0, needed), LENGTH_MIN, LENGTH_MAX);
@@ -219,13 +257,7 @@ final class QueryBuffer {
     if (larger == null && session.decoder().declaredLength() < LargeRequests.MEDIUM_BYTES) {
       larger = Heap.tryBytesAsLastResort(size);
     }
-    if (larger == null || larger.length < needed) {
-      LOG.warn("Closing client {}: no room for its query buffer", session.address());
-      session.cutOff();
-      channel.close();
-      return null;
-    }
-    return larger;
+    return larger == null || larger.length < needed ? null : larger;
   }
 
   private byte @Nullable [] allocate(int size, boolean mayEvict) {
@@ -246,7 +278,7 @@ final class QueryBuffer {
     }
     boolean isFirst = !hasAsked;
     hasAsked = true;
-    boolean isAdmitted = backend.reclaimer().largeRequests().admits(session, bytes, this::resume);
+    boolean isAdmitted = backend.reclaimer().largeRequests().admits(this, bytes);
     if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
       reads.setExact(true); // it asks again when its array is full
     }
@@ -260,8 +292,13 @@ final class QueryBuffer {
     return isAdmitted;
   }
 
-  /** For any thread. */
-  private void resume(boolean exempts) {
+  @Override
+  public Session session() {
+    return session;
+  }
+
+  @Override
+  public void resume(boolean exempts) {
     session
         .output()
         .execute(

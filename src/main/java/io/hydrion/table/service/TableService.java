@@ -29,10 +29,9 @@ public final class TableService implements AutoCloseable {
   /** Makes room on the heap for a waiting command, by eviction if need be. */
   public interface Reclaim {
     /**
-     * @param httpBytes how much the command itself holds of {@link Part#HTTP}, at most
-     * @param waitingBytes the same of {@link Part#WAITING}
+     * @param waitingBytes how much the command itself holds of {@link Part#WAITING}, at most
      */
-    boolean makeRoom(long bytes, long httpBytes, long waitingBytes);
+    boolean makeRoom(long bytes, long waitingBytes);
   }
 
   final Reclaim reclaim;

@@ -104,9 +104,8 @@ final class WaitingTask<T> {
     room = Math.min(Math.max(wanted, ROOM_MIN), most);
     query.setLackedMemory();
     long waitingBytes = 2L * request.byteCount();
-    long httpBytes = request.session().isHttp ? 2 * waitingBytes : 0;
     request.await(
-        () -> hasRoom = tables.reclaim.makeRoom(room, httpBytes, waitingBytes),
+        () -> hasRoom = tables.reclaim.makeRoom(room, waitingBytes),
         TableAccess.refusing(
             (again, out) -> {
               if (!hasRoom) {

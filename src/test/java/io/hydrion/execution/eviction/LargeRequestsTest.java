@@ -12,7 +12,10 @@ import io.hydrion.session.Session;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -30,6 +33,7 @@ class LargeRequestsTest {
   private final Session third = new TestClient(engine).session;
   private final List<Session> resumed = new ArrayList<>();
   private final List<Session> exempt = new ArrayList<>();
+  private final Map<Session, Client> senders = new HashMap<>();
 
   @AfterEach
   void stop() {
@@ -37,13 +41,21 @@ class LargeRequestsTest {
   }
 
   private boolean admits(Session session) {
-    return requests.admits(session, BYTES, isExempt -> resume(session, isExempt));
+    return requests.admits(sender(session), BYTES);
   }
 
-  private void resume(Session session, boolean isExempt) {
-    resumed.add(session);
-    if (isExempt) {
-      exempt.add(session);
+  private LargeRequests.Sender sender(Session session) {
+    return senders.computeIfAbsent(session, any -> new Client(session, resumed::add, exempt::add));
+  }
+
+  private record Client(Session session, Consumer<Session> resumed, Consumer<Session> exempt)
+      implements LargeRequests.Sender {
+    @Override
+    public void resume(boolean isExempt) {
+      resumed.accept(session);
+      if (isExempt) {
+        exempt.accept(session);
+      }
     }
   }
 
@@ -76,14 +88,14 @@ class LargeRequestsTest {
   void requestsThatDoNotFit_takeTurns() {
     contend();
     assertThat(admits(first)).isTrue();
-    requests.leave(first);
+    requests.leave(sender(first));
     assertThat(resumed).containsExactly(second);
     assertThat(admits(first)).isFalse();
     assertThat(admits(second)).isTrue();
-    requests.leave(third);
-    requests.leave(second);
+    requests.leave(sender(third));
+    requests.leave(sender(second));
     assertThat(admits(first)).as("the third has gone").isTrue();
-    assertThat(requests.leave(first)).isFalse();
+    assertThat(requests.leave(sender(first))).isFalse();
   }
 
   @Test
@@ -133,7 +145,7 @@ class LargeRequestsTest {
   }
 
   private boolean admitsMedium(Session session) {
-    return requests.admits(session, MEDIUM_BYTES, isExempt -> resume(session, isExempt));
+    return requests.admits(sender(session), MEDIUM_BYTES);
   }
 
   private void holdAThirdOfTheAllowance() {
@@ -182,7 +194,7 @@ class LargeRequestsTest {
     List<Session> crowd = crowd();
     for (Session session : List.of(first, second, third, crowd.getFirst())) {
       pass(PATIENCE_MILLIS - 1);
-      requests.leave(session);
+      requests.leave(sender(session));
     }
     pass(0);
     assertThat(exempt).isEmpty();
