@@ -10,7 +10,9 @@ import io.hydrion.acl.User;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.LogTags;
 import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LocalConnection.Result;
@@ -377,7 +379,11 @@ public final class Exchange {
   }
 
   private void requireBuffer(long length) {
-    requireRoom(BufferPool.has(length) ? 0 : length);
+    long missing = BufferPool.has(length) ? 0 : length;
+    if (missing >= BufferPool.POOLED_MIN && missing < Reclaimer.LARGE_BYTES && Heap.isShort()) {
+      boolean unused = makeRoom(Reclaimer.LARGE_BYTES); // many short ones would use up the reserve
+    }
+    requireRoom(missing);
   }
 
   /** Reads and discards the rest of the body; otherwise the client might not see the response. */
