@@ -278,6 +278,7 @@ public final class Heap {
 
   /** Records that objects which no holder counts, and which may have grown old, are garbage now. */
   public static void recordFreed(long bytes) {
+    sample(); // an earlier collection knows nothing of them
     synchronized (LOCK) {
       foreign = Math.max(0, foreign - bytes);
       freed += bytes;

@@ -132,7 +132,6 @@ final class AppendCall {
   private void respond() {
     while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
       List<Proto.AppendResult> results = pending.remove().results;
-      call.exchange.endTurn();
       long held = (long) RESULT_BYTES * results.size();
       if (call.isOver()) {
         sent(held);
@@ -140,6 +139,7 @@ final class AppendCall {
         call.write(Proto.AppendResults.newBuilder().addAllResults(results).build().toByteArray())
             .onComplete(any -> sent(held));
       }
+      call.exchange.endTurn();
     }
     if (hasEnded && pending.isEmpty()) {
       call.end();

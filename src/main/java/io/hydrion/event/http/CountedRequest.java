@@ -60,6 +60,7 @@ final class CountedRequest extends HttpServerRequestWrapper {
 
   @Override
   public HttpServerRequest pause() {
+    exchange.endTurn(); // the client has not stalled; it asks again with its next bytes
     return isEnded() ? this : super.pause();
   }
 

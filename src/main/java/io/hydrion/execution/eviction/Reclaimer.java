@@ -320,7 +320,8 @@ public final class Reclaimer implements DirectReclaim {
 
   /**
    * Makes room for copies of a large request; slow readers give way first. Requests take turns, but
-   * a turn may run out: no key is evicted while those that wait to be stored have piled up.
+   * a turn may run out: no key is evicted while those that wait to be stored have piled up, or once
+   * others have displaced a third of the keys.
    *
    * @param waitingBytes how much the request itself holds of {@link Part#WAITING}, at most
    */
@@ -335,7 +336,10 @@ public final class Reclaimer implements DirectReclaim {
       return false;
     }
     HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
-    return makeRoom(worker, request, 0, bytes);
+    long kept = Math.max(budget.charged(), slabs.reservedBytes() + slabs.objectBytes());
+    return kept + bytes < budget.limit() / 3 * 2
+        ? Heap.hasRoomFor(bytes)
+        : makeRoom(worker, request, 0, bytes);
   }
 
   /**

@@ -19,10 +19,12 @@ final class BodyAdmission implements LargeRequests.Sender {
   private final List<String> flow;
   private final Runnable onResume;
   private volatile long heldBytes;
+  private long expectedBytes;
   private long stallsAtMillis;
   private boolean isWaiting;
   private boolean isExempt;
   private boolean hasArrived;
+  private boolean hasEnded;
 
   /**
    * @param onResume runs when the client may send again
@@ -38,7 +40,7 @@ final class BodyAdmission implements LargeRequests.Sender {
     this.request = request;
     this.flow = flow;
     this.onResume = onResume;
-    awaitProgress();
+    awaitProgressUntil(session().buffers().stallsAtMillis); // a new stream is no progress
   }
 
   @Override
@@ -59,12 +61,19 @@ final class BodyAdmission implements LargeRequests.Sender {
   /** Whether its buffer may grow. If not, only what is under way arrives until it may. */
   boolean admits(long bufferBytes, long expectedBytes) {
     heldBytes = bufferBytes;
+    isExempt &= expectedBytes <= this.expectedBytes;
+    this.expectedBytes = expectedBytes;
     if (!isWaiting
         && !isExempt
         && !backend.reclaimer().largeRequests().admits(this, expectedBytes)) {
       setWaiting(true);
     }
     return !isWaiting;
+  }
+
+  /** Whether it will exceed the clients' allowance, so that evictions for it would be in vain. */
+  boolean isTooLarge() {
+    return expectedBytes >= backend.context().budget().allowanceMax();
   }
 
   boolean isWaiting() {
@@ -85,7 +94,7 @@ final class BodyAdmission implements LargeRequests.Sender {
     if (value) {
       connection.bodyReceived(); // the wait is not the client's fault
       connection.memory().setWindow(request, 0);
-    } else {
+    } else if (!hasEnded) {
       onResume.run();
     }
     if (request.version() == HttpVersion.HTTP_2) {
@@ -102,7 +111,12 @@ final class BodyAdmission implements LargeRequests.Sender {
 
   /** Gives the client more time, which does not count while it has to wait. */
   void awaitProgress() {
-    stallsAtMillis = backend.context().clock().monotonicMillis() + LargeRequests.PATIENCE_MILLIS;
+    awaitProgressUntil(Long.MAX_VALUE);
+  }
+
+  private void awaitProgressUntil(long latestMillis) {
+    long now = backend.context().clock().monotonicMillis();
+    stallsAtMillis = Math.min(latestMillis, now + LargeRequests.PATIENCE_MILLIS);
     connection.memory().setArriving(this, !isWaiting && !hasArrived);
   }
 
@@ -127,6 +141,7 @@ final class BodyAdmission implements LargeRequests.Sender {
 
   /** Lets other requests have their turn; returns whether any has it now. */
   boolean end() {
+    hasEnded = true;
     arrived();
     connection.memory().countUndelivered(false);
     return backend.reclaimer().largeRequests().leave(this);

@@ -155,7 +155,9 @@ public final class Exchange {
 
   /** Makes room on the heap, by eviction if need be; false when there is none. */
   public boolean makeRoom(long bytes) {
-    return connection.makeRoom(bytes);
+    return isReceivingBody && admission != null && admission.isTooLarge()
+        ? Heap.hasRoomFor(bytes)
+        : connection.makeRoom(bytes);
   }
 
   /** As {@link #makeRoom}, but fails the request. */

@@ -106,8 +106,12 @@ final class QueryBuffer implements LargeRequests.Sender {
    * Lets a command that has no room get an error; false when the client has been closed instead.
    */
   private boolean dropCommand() {
-    long missing = session.decoder().declaredLength() - length();
-    if (missing <= 0 || session.peer() != Session.Peer.CLIENT) {
+    long declared = session.decoder().declaredLength();
+    long missing = declared - length();
+    // A short one may be MULTI or SELECT, on which the commands behind it rely.
+    if (declared < LargeRequests.MEDIUM_BYTES
+        || missing <= 0
+        || session.peer() != Session.Peer.CLIENT) {
       LOG.warn("Closing client {}: no room for its query buffer", session.address());
       session.cutOff();
       channel.close();

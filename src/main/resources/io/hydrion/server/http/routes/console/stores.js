@@ -81,6 +81,7 @@ function HotKeys() {
 
 function Details({store, node, onChange}) {
   const policy = store.policy === 'auto' && !store.maxmemory ? store.info.maxmemory_policy : store.policy;
+  const offered = policy ?? 'noeviction';
   const alter = () => ask({
     confirm: 'Change', isDanger: true,
     ...(store.isRest ? {
@@ -91,9 +92,9 @@ function Details({store, node, onChange}) {
     } : {
       title: `The memory limit of ${store.name}`,
       text: 'A size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
-      fields: [{label: 'Limit', value: store.maxmemory}, {label: 'Policy', value: policy ?? 'noeviction'}],
+      fields: [{label: 'Limit', value: store.maxmemory}, {label: 'Policy', value: offered}],
       // A first limit would turn the policy "auto" into one that evicts.
-      action: (limit, chosen) => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit, ...(chosen === store.policy ? [] : ['POLICY', chosen])]).then(onChange),
+      action: (limit, chosen) => call(['STORE.ALTER', store.name, 'MAXMEMORY', limit, ...(chosen === store.policy || (limit === '0' && chosen === offered) ? [] : ['POLICY', chosen])]).then(onChange),
     }),
   });
   return html`
