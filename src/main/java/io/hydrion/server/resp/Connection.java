@@ -31,6 +31,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.unix.UnixChannel;
+import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
 import java.util.Queue;
 import java.util.concurrent.CompletionStage;
@@ -271,13 +272,17 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** Runs the commands of a read, and keeps the rest; false when the client has been closed. */
   private boolean receive(ByteBuf in, int n) {
-    if (input.length() == 0 && session.halt() == Session.Halt.NONE && !input.isSkipping()) {
+    if (input.isSkipping()) {
+      return skip(in, n);
+    } else if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
       // Nothing is pending, so nothing is unfinished either.
       byte[] scratch = loop.scratch(n);
       in.getBytes(in.readerIndex(), scratch, 0, n);
       int rest = n - run(scratch, 0, n);
       if (rest > 0 && !session.isClosing() && !input.append(in, rest)) {
         return false;
+      } else if (input.isSkipping()) {
+        return skip(in, rest);
       }
       session.buffers().queryBytes = input.length();
       if (unfinished) {
@@ -290,9 +295,21 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     if (session.isCutOff()) {
       return false;
+    } else if (input.isSkipping()) {
+      return skip(in, n);
     }
     runPending();
     return true;
+  }
+
+  private boolean skip(ByteBuf in, int count) {
+    session.buffers().queryBytes = 0;
+    ByteBuf next = input.skip(in, count);
+    try {
+      return next == null || receive(next, next.readableBytes());
+    } finally {
+      ReferenceCountUtil.release(next);
+    }
   }
 
   /** Runs pending commands, unless they have to wait for the loop's next round. */

@@ -10,6 +10,7 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -38,7 +39,7 @@ final class QueryBuffer implements LargeRequests.Sender {
   private int from;
   private int to;
 
-  /** How much of a dropped argument is still to come. The array has what stands in for it. */
+  /** How much of a dropped argument is still to come. */
   private long skippedBytes;
 
   /** Whether {@link LargeRequests} may know of the current request. */
@@ -85,12 +86,13 @@ final class QueryBuffer implements LargeRequests.Sender {
     return isWaiting;
   }
 
-  /** Adds the last bytes of a read; false when the client has been closed instead. */
+  /**
+   * Adds the last bytes of a read, unless it begins {@linkplain #isSkipping skipping}; false when
+   * the client has been closed instead.
+   */
   boolean append(ByteBuf read, int count) {
-    if (isSkipping()) {
-      return skip(read, count);
-    } else if (array.length - to < count && !makeRoom(count)) {
-      return !session.isCutOff() && dropCommand() && skip(read, count);
+    if (array.length - to < count && !makeRoom(count)) {
+      return !session.isCutOff() && dropCommand();
     }
     read.getBytes(read.writerIndex() - count, array, to, count);
     to += count;
@@ -119,19 +121,26 @@ final class QueryBuffer implements LargeRequests.Sender {
     }
     skippedBytes = missing;
     from = to;
-    replace(session.decoder().dropCommand());
+    replace(Bytes.EMPTY);
     session.buffers().queryCapacity = 0;
     return true;
   }
 
-  private boolean skip(ByteBuf read, int count) {
-    int skipped = (int) Math.min(count, skippedBytes);
-    skippedBytes -= skipped;
+  /**
+   * Skips the last bytes of a read. The error comes only after the whole argument: some clients
+   * fail on a reply to what they are still sending.
+   *
+   * @return the input to go on with, which the caller releases; null until the argument has ended
+   */
+  @Nullable ByteBuf skip(ByteBuf read, int count) {
+    skippedBytes -= count;
     if (isSkipping()) {
-      return true;
+      return null;
     }
-    to = array.length; // only now: some clients fail on a reply to what they are still sending
-    return append(read, count - skipped);
+    int rest = (int) -skippedBytes;
+    return Unpooled.wrappedBuffer(
+        Unpooled.wrappedBuffer(session.decoder().dropCommand()),
+        read.retainedSlice(read.writerIndex() - rest, rest));
   }
 
   /** Drops the bytes before an offset in the array: their commands have run. */
@@ -178,7 +187,7 @@ final class QueryBuffer implements LargeRequests.Sender {
     }
     boolean isShort = backend.reclaimer().largeRequests().leave(this);
     reads.setExact(isShort);
-    if (isShort && !isSkipping() && length() < array.length / 2) {
+    if (isShort && length() < array.length / 2) {
       replace(new byte[length()]);
       session.buffers().queryCapacity = length();
     }
