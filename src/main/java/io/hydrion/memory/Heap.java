@@ -252,7 +252,7 @@ public final class Heap {
   }
 
   /** The length of an array for this many bytes that uses all of the regions that it takes. */
-  static int arrayLength(int bytes) {
+  public static int arrayLength(int bytes) {
     long regions = (long) bytes + ARRAY_HEADER + REGION - 1 & -REGION;
     return bytes < REGION / 2 ? bytes : (int) Math.min(regions, 1L << 31) - ARRAY_HEADER;
   }

@@ -259,9 +259,7 @@ public final class MemoryBudget implements AutoCloseable {
     // that.
     long forLoading = Math.max(0, slabs.loadBytes() - capacity / 18);
     long most = Math.max(0, capacity - bytes(Part.DATABASES) - forLoading);
-    return slabs.isStarved()
-        ? Math.min(most, (slabs.reservedBytes() + slabs.objectBytes()) / 10 * 9)
-        : most;
+    return slabs.isStarved() ? Math.min(most, slabs.fittingBytes() / 10 * 9) : most;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */

@@ -147,6 +147,7 @@ public final class SlabAllocator {
   private final AtomicLong objectBytes = new AtomicLong();
   private final AtomicLong promisedBytes = new AtomicLong();
   private volatile boolean isStarved;
+  private volatile long starvedAtBytes;
   private volatile boolean isLoading;
   private volatile boolean isZeroing;
 
@@ -240,6 +241,18 @@ public final class SlabAllocator {
     return isStarved;
   }
 
+  private void setStarved(boolean value) {
+    if (value && !isStarved) {
+      starvedAtBytes = reservedBytes + objectBytes();
+    }
+    isStarved = value;
+  }
+
+  /** How many bytes of slabs and objects a {@linkplain #isStarved full} heap is known to hold. */
+  long fittingBytes() {
+    return Math.max(starvedAtBytes, reservedBytes + objectBytes());
+  }
+
   /** Records that the heap has room for this many bytes. */
   public void foundRoom(long bytes) {
     if (bytes >= SLAB_USUAL) {
@@ -285,7 +298,7 @@ public final class SlabAllocator {
       }
     }
     if (span == null && length <= SMALL_MAX) {
-      isStarved = true;
+      setStarved(true);
     }
     return span != null
         ? span
@@ -542,7 +555,7 @@ public final class SlabAllocator {
     if (array != null) {
       addSlab(array, false);
     }
-    isStarved = array == null && (isStarved || bytes <= SLAB_USUAL);
+    setStarved(array == null && (isStarved || bytes <= SLAB_USUAL));
   }
 
   /** Drops the slabs that have been empty for a while; to be called ten times a second. */

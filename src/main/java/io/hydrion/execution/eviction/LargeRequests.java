@@ -51,7 +51,7 @@ public final class LargeRequests {
     Session session();
 
     /** Flows take turns; see {@link Session#flow}. */
-    default List<String> flow() {
+    default List<?> flow() {
       return session().flow();
     }
 

@@ -6,6 +6,7 @@ import io.hydrion.session.Session;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Holds a large body or gRPC message back while {@link LargeRequests} has no memory for it, as for
@@ -49,8 +50,8 @@ final class BodyAdmission implements LargeRequests.Sender {
   }
 
   @Override
-  public List<String> flow() {
-    return flow;
+  public List<?> flow() {
+    return Stream.concat(flow.stream(), Stream.of(connection)).toList(); // its streams share turns
   }
 
   @Override

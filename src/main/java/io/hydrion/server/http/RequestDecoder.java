@@ -98,7 +98,18 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
       count(out.get(i));
       if (out.get(i) instanceof HttpRequest request) {
         checkHost(request);
+        keepVersionOfUpload(request);
       }
+    }
+  }
+
+  /** Vert.x would switch to HTTP/2 before the body has come, and curl then never sends it. */
+  private static void keepVersionOfUpload(HttpRequest request) {
+    HttpHeaders all = request.headers();
+    if (all.contains(HttpHeaderNames.UPGRADE)
+        && (all.contains(HttpHeaderNames.TRANSFER_ENCODING)
+            || !all.get(HttpHeaderNames.CONTENT_LENGTH, "0").equals("0"))) {
+      all.remove(HttpHeaderNames.UPGRADE);
     }
   }
 

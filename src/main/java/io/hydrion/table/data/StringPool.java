@@ -1,5 +1,6 @@
 package io.hydrion.table.data;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.util.Arrays;
@@ -53,6 +54,6 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
   }
 
   public long memoryBytes() {
-    return bytes.length + 4L * offsets.length;
+    return Heap.arrayLength(bytes.length) + 4L * offsets.length;
   }
 }

@@ -86,7 +86,7 @@ function Details({store, node, onChange}) {
     confirm: 'Change', isDanger: true,
     ...(store.isRest ? {
       title: 'The memory limit of the server',
-      text: 'This sets maxmemory: a size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
+      text: 'This sets maxmemory of this node: a size such as 200mb, or 0 for none. Unless the policy is noeviction, keys beyond it are evicted at once.',
       fields: [{label: 'Limit', value: store.info.maxmemory}],
       action: limit => call(['CONFIG', 'SET', 'maxmemory', limit]).then(onChange),
     } : {
