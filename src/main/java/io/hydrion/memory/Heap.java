@@ -124,11 +124,12 @@ public final class Heap {
       return false;
     }
     if (HeapTrimmer.isRunning()) {
-      HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
-      if (!fitsBesideGarbage(bytes)) { // floating garbage takes a second cycle
-        HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
-      }
+      // A new cycle would cancel the mixed collections of the last. Floating garbage takes two.
       HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes));
+      for (int cycles = 0; cycles < 2 && !fitsBesideGarbage(bytes); cycles++) {
+        HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
+        HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes));
+      }
       return fitsBesideGarbage(bytes);
     }
     return fitsBesideLive(bytes);

@@ -116,6 +116,7 @@ public final class HeapTrimmer {
       long used = Heap.usedBytes();
       futile = used < least - FILLER_BYTES * 16 ? 0 : futile + 1;
       least = Math.min(least, used);
+      unaccounted = Math.min(unaccounted, used - Heap.heldBytes());
     }
     mixedLeft = isEnough.getAsBoolean() ? mixedLeft : 0;
   }

@@ -242,13 +242,16 @@ public final class SlabAllocator {
   }
 
   private void setStarved(boolean value) {
-    if (value && !isStarved) {
-      starvedAtBytes = reservedBytes + objectBytes();
+    if (value) {
+      starvedAtBytes = fittingBytes();
     }
     isStarved = value;
   }
 
-  /** How many bytes of slabs and objects a {@linkplain #isStarved full} heap is known to hold. */
+  /**
+   * How many bytes of slabs and objects a {@linkplain #isStarved full} heap has held lately. It
+   * sinks slowly: evicted objects take room until they are collected.
+   */
   long fittingBytes() {
     return Math.max(starvedAtBytes, reservedBytes + objectBytes());
   }
@@ -560,6 +563,7 @@ public final class SlabAllocator {
 
   /** Drops the slabs that have been empty for a while; to be called ten times a second. */
   public void trim() {
+    starvedAtBytes = starvedAtBytes / 512 * 511;
     if (isStarved && activeBytes > reservedBytes / 2) {
       prepared(heap.allocate(SLAB_USUAL - Heap.ARRAY_HEADER, false), SLAB_USUAL);
       return; // what is dropped now might not be had again
