@@ -240,7 +240,9 @@ public final class Reclaimer implements DirectReclaim {
   public void assist(Worker worker, int bytes) {
     long excess = budget.heapExcess();
     if (excess > budget.capacity() / 32) { // a command has stored much more than it was sent
-      boolean unused = eviction.evictBytes(worker, excess, IntSets.EMPTY_SET);
+      while (excess > 0 && eviction.evictBytes(worker, LARGE_BYTES, IntSets.EMPTY_SET)) {
+        excess = Math.min(excess - LARGE_BYTES, budget.heapExcess()); // other writers assist too
+      }
     }
     if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
       boolean unused = makeRoom(worker, null, LARGE_BYTES, 0);
