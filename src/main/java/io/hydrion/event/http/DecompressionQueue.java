@@ -3,6 +3,7 @@ package io.hydrion.event.http;
 import io.vertx.core.Vertx;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
+import java.util.function.LongSupplier;
 
 /**
  * Lets calls with compressed messages take turns, and pauses between them for the other clients:
@@ -12,7 +13,11 @@ final class DecompressionQueue {
   /** The loop serves its sockets once it has decompressed this much, or one larger message. */
   private static final int QUANTUM_BYTES = 256 * 1024;
 
+  /** Nothing is decompressed while more waits to be written: the store would soon refuse it. */
+  private static final long BACKLOG_BYTES_MAX = 16 << 20;
+
   private final Vertx vertx;
+  private final LongSupplier backlogBytes;
 
   /** At most one entry for each open call. */
   private final SequencedSet<GrpcCall> calls = new LinkedHashSet<>();
@@ -20,7 +25,8 @@ final class DecompressionQueue {
   private long spentBytes;
   private boolean isRunning;
 
-  DecompressionQueue(Vertx vertx) {
+  DecompressionQueue(Vertx vertx, LongSupplier backlogBytes) {
+    this.backlogBytes = backlogBytes;
     this.vertx = vertx;
   }
 
@@ -41,7 +47,8 @@ final class DecompressionQueue {
     isRunning = true;
     try {
       while (spentBytes < QUANTUM_BYTES && !calls.isEmpty()) {
-        spentBytes += calls.removeFirst().takeTurn();
+        boolean isBehind = backlogBytes.getAsLong() > BACKLOG_BYTES_MAX;
+        spentBytes += isBehind ? QUANTUM_BYTES : calls.removeFirst().takeTurn();
       }
     } finally {
       isRunning = false;

@@ -91,7 +91,7 @@ public final class EventGrpc implements Routes {
   }
 
   private GrpcServer server(Vertx vertx) {
-    DecompressionQueue queue = new DecompressionQueue(vertx);
+    DecompressionQueue queue = new DecompressionQueue(vertx, events::appendsMemory);
     return GrpcServer.server(
             vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
         .addService(service(EventMessages.service(), queue, this::serve))
