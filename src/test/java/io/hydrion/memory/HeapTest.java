@@ -42,6 +42,34 @@ class HeapTest {
     }
   }
 
+  @Test
+  void exhaustedHeap_answersSmallCommands_andRefusesLargeOnes() throws Exception {
+    runInSmallHeap(Exhausted.class);
+  }
+
+  /** As in a replica's full sync, the reserve is gone too. The server has nothing to free. */
+  static final class Exhausted {
+    static void main() throws Exception {
+      try (Hydrion server = Hydrion.start()) {
+        String unbuffered = "FLUSHALL\r\n".repeat(10_000);
+        server.client().set("kept", "v");
+        List<byte[]> ballast = new ArrayList<>();
+        fill(ballast, (Heap.capacity() + Runtime.getRuntime().maxMemory()) / 2 + (2 << 20));
+        Heap.addHolder(() -> ballast.isEmpty() ? 0 : Long.MAX_VALUE / 2);
+        assertThat(Heap.isExhausted()).isTrue();
+        try (RawSocket operator = new RawSocket(server.port())) {
+          assertThat(operator.call("INFO")).contains("role:master");
+          assertThat(operator.call("MULTI")).startsWith("+OK");
+          assertThat(operator.call("MSET", "a", unbuffered, "b", unbuffered, "c", "1"))
+              .startsWith("-OOM");
+          assertThat(operator.call("EXEC")).startsWith("-EXECABORT");
+          assertThat(operator.call("SET", "a", unbuffered)).startsWith("-OOM");
+          assertThat(operator.call("EXISTS", "a", "b", "c", "kept")).isEqualTo(":1\r\n");
+        }
+      }
+    }
+  }
+
   private static void runInSmallHeap(Class<?> main) throws Exception {
     Process process =
         new ProcessBuilder(
@@ -82,23 +110,6 @@ class HeapTest {
       assertThat(Heap.hasRoomFor(4 << 20)).isFalse();
       runCommands(client, "after");
       assertThat(server.store().get(Bytes.of("large"))).hasSize(16 << 20);
-
-      // A replica's full sync takes the reserve too. A new client has no buffer for replies yet.
-      String unbuffered = "FLUSHALL\r\n".repeat(10_000);
-      BufferPool.clear();
-      fill(ballast, (Heap.capacity() + Runtime.getRuntime().maxMemory()) / 2 + (1 << 20));
-      Heap.addHolder(Heap::capacity);
-      assertThat(Heap.isExhausted()).isTrue();
-      try (RawSocket operator = new RawSocket(server.port())) {
-        assertThat(operator.call("INFO")).contains("role:master");
-        assertThat(operator.call("CONFIG", "SET", "maxmemory-policy", "noeviction")).contains("OK");
-        assertThat(operator.call("MULTI")).startsWith("+OK");
-        assertThat(operator.call("MSET", "a", unbuffered, "b", unbuffered, "c", "1"))
-            .startsWith("-OOM");
-        assertThat(operator.call("EXEC")).startsWith("-EXECABORT");
-        assertThat(operator.call("SET", "a", unbuffered)).startsWith("-OOM");
-        assertThat(operator.call("EXISTS", "a", "b", "c", "large")).isEqualTo(":1\r\n");
-      }
     }
   }
 

@@ -88,7 +88,7 @@ public final class LargeRequests {
   private long turnBeganMillis;
 
   @GuardedBy("this")
-  private long turnMillis;
+  private long turnBytes;
 
   /** The total length of the turns that have run out before their requests had arrived. */
   @GuardedBy("this")
@@ -178,12 +178,15 @@ public final class LargeRequests {
       }
     }
     long now = clock.monotonicMillis();
+    long turnMillis = turnBytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS;
     Session session = sender.session();
     if (session.halt() == Session.Halt.POSTPONED
         && (flags.restrictions() & ServerFlags.PAUSED) != 0) {
       turnBeganMillis = now; // no key could be evicted for the next one
     } else if (!waiters.isEmpty() && now - turnBeganMillis >= turnMillis) {
-      if (session.hasStalled(now) && session.buffers().queryCapacity > budget.transientMax()) {
+      // An HTTP/2 connection also holds the buffers of its streams that wait.
+      long own = Math.min(session.buffers().queryCapacity, Math.max(turnBytes, sender.heldBytes()));
+      if (session.hasStalled(now) && own > budget.transientMax()) {
         clients.evict(session);
       }
       wastedMillis += session.halt() == Session.Halt.NONE ? now - turnBeganMillis : 0;
@@ -237,7 +240,7 @@ public final class LargeRequests {
   private void beginTurn(Sender sender, long bytes) {
     current = sender;
     turnBeganMillis = clock.monotonicMillis();
-    turnMillis = bytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS;
+    turnBytes = bytes;
   }
 
   @GuardedBy("this")

@@ -121,6 +121,10 @@ final class BodyAdmission implements LargeRequests.Sender {
     connection.memory().setArriving(this, !isWaiting && !hasArrived);
   }
 
+  void extendDeadline(long millis) {
+    stallsAtMillis += millis;
+  }
+
   long stallsAtMillis() {
     return stallsAtMillis;
   }

@@ -6,6 +6,7 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.PendingLogins;
 import io.hydrion.session.Session;
+import io.hydrion.time.Clock;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -28,6 +29,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   private final ChannelHandlerContext socket;
   private final ClientMemory clients;
+  private final Clock clock;
   private final Session account;
 
   /** What the request of each open HTTP/2 stream takes, by the stream's id. */
@@ -90,6 +93,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       long id,
       boolean isAdmitted) {
     this.socket = socket;
+    clock = backend.context().clock();
     clients = backend.context().clientMemory();
     account =
         new Session(id, new Output(), from.remote(), from.local(), from.isLoopback(), false, 0);
@@ -308,6 +312,26 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     } else {
       arriving.remove(body);
     }
+    reportDeadline();
+  }
+
+  /** Runs a step that may keep the event loop from reading, which is not the client's fault. */
+  boolean withoutStalling(BooleanSupplier step) {
+    if (arriving.isEmpty()) {
+      return step.getAsBoolean();
+    }
+    long began = clock.monotonicMillis();
+    account.buffers().stallsAtMillis = Long.MAX_VALUE;
+    try {
+      return step.getAsBoolean();
+    } finally {
+      long millis = clock.monotonicMillis() - began;
+      arriving.forEach(body -> body.extendDeadline(millis));
+      reportDeadline();
+    }
+  }
+
+  private void reportDeadline() {
     account.buffers().queryBytes = arriving.isEmpty() ? 0 : inputBytes;
     account.buffers().stallsAtMillis =
         arriving.stream().mapToLong(BodyAdmission::stallsAtMillis).max().orElse(Long.MAX_VALUE);

@@ -255,7 +255,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomForRequest(own, null, bytes, 0);
+        : memory()
+            .withoutStalling(() -> backend.reclaimer().makeRoomForRequest(own, null, bytes, 0));
   }
 
   /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */

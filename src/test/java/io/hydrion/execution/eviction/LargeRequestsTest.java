@@ -80,6 +80,24 @@ class LargeRequestsTest {
   }
 
   @Test
+  void smallStreamThatStalls_doesNotCostItsConnectionWhatOthersHold() {
+    record Http2Stream(Session session, long heldBytes) implements LargeRequests.Sender {
+      @Override
+      public void resume(boolean isExempt) {}
+    }
+    holdMuch();
+    budget.register(Part.QUERIES, budget::spare);
+    assertThat(requests.admits(new Http2Stream(first, 0), 1 << 20)).isTrue();
+    assertThat(admits(second)).isFalse();
+    first.buffers().stallsAtMillis = clock.monotonicMillis();
+
+    pass(LargeRequests.PATIENCE_MILLIS);
+
+    assertThat(resumed).containsExactly(second);
+    assertThat(first.isCutOff()).isFalse();
+  }
+
+  @Test
   void requestsThatFit_doNotWait() {
     assertThat(List.of(first, second, third)).allMatch(this::admits);
   }
