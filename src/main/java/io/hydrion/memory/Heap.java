@@ -33,7 +33,7 @@ public final class Heap {
   public static final int ARRAY_HEADER = 64;
 
   /** The size of G1's regions, as the launcher sets it. */
-  private static final int REGION = 1 << 20;
+  static final int REGION = 1 << 20;
 
   /** The fraction of the heap (one nth) that is reserved for small objects. */
   private static final int MARGIN_PARTS = 10;
@@ -103,7 +103,7 @@ public final class Heap {
 
   /** Whether this many more bytes fit, with a margin for everything else. */
   public static boolean hasRoomFor(long bytes) {
-    return (bytes >= 0 && bytes < SMALL) || fits(bytes - credit(bytes));
+    return (bytes >= 0 && bytes < SMALL) || fitsInOnePiece(bytes, credit(bytes));
   }
 
   /**
@@ -112,6 +112,14 @@ public final class Heap {
    */
   private static long credit(long bytes) {
     return bytes < SlabAllocator.SMALL_MAX ? reserve() / 2 : 0;
+  }
+
+  private static boolean fitsInOnePiece(long bytes, long marginBytes) {
+    boolean fits = fits(bytes - marginBytes);
+    if (fits && bytes >= REGION / 2) {
+      HeapTrimmer.prepareFor(bytes);
+    }
+    return fits;
   }
 
   private static boolean fits(long bytes) {
@@ -162,7 +170,7 @@ public final class Heap {
   }
 
   public static boolean hasReserveFor(long bytes) {
-    return fits(bytes - reserve());
+    return fitsInOnePiece(bytes, reserve());
   }
 
   /**
@@ -236,7 +244,7 @@ public final class Heap {
       while (ALLOCATING.get() > 0 && !fitsBesideGarbage(needed + ALLOCATING.get())) {
         LockSupport.parkNanos(POLL_NS);
       }
-      if (!fits(needed)) {
+      if (!fitsInOnePiece(length, marginBytes)) {
         return null;
       }
       ALLOCATING.addAndGet(length);

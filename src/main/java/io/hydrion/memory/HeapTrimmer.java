@@ -37,6 +37,7 @@ public final class HeapTrimmer {
   private static final AtomicLong DROPPED = new AtomicLong();
   private static volatile boolean isRunning;
   private static volatile boolean isRequested;
+  private static volatile @Nullable HeapCompaction compaction;
 
   // As of the end of the last cycle; guarded by the class's lock.
   private static long endNs = System.nanoTime() - FUTILE_NS;
@@ -71,6 +72,14 @@ public final class HeapTrimmer {
   /** Asks for a cycle soon, whatever it gains (MEMORY PURGE). */
   public static void request() {
     isRequested = true;
+  }
+
+  /** See {@link HeapCompaction#prepare}. */
+  static void prepareFor(long bytes) {
+    HeapCompaction current = compaction;
+    if (current != null) {
+      current.prepare(bytes);
+    }
   }
 
   /** Records that large arrays have been dropped. */
@@ -123,12 +132,19 @@ public final class HeapTrimmer {
 
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
-    isRunning =
-        vm != null
-            && isOn(vm, "UseG1GC")
-            && isOn(vm, "ExplicitGCInvokesConcurrent")
-            && !isOn(vm, "DisableExplicitGC");
+    if (vm == null
+        || !isOn(vm, "UseG1GC")
+        || !isOn(vm, "ExplicitGCInvokesConcurrent")
+        || isOn(vm, "DisableExplicitGC")) {
+      return;
+    }
+    HeapCompaction own = new HeapCompaction(vm);
+    compaction = own;
+    isRunning = true;
     while (isRunning) {
+      if (own.tick()) {
+        request();
+      }
       trimIfWorthIt();
       LockSupport.parkNanos(PERIOD_NS);
     }

@@ -1,13 +1,16 @@
 package io.hydrion.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.lang.ref.Reference;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -70,18 +73,56 @@ class HeapTest {
     }
   }
 
-  private static void runInSmallHeap(Class<?> main) throws Exception {
-    Process process =
-        new ProcessBuilder(
-                ProcessHandle.current().info().command().orElse("java"),
-                "-Xmx256m",
-                "-XX:+UseG1GC",
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                System.getProperty("java.class.path"),
-                main.getName())
-            .redirectErrorStream(true)
-            .start();
+  @Test
+  void aLargeArray_findsRoomWhereTheHeapHasShrunkBetweenSlabs() throws Exception {
+    runInSmallHeap(
+        Holes.class,
+        "-Xms32m",
+        "-Xmn16m",
+        "-XX:-G1UseAdaptiveIHOP",
+        "-XX:InitiatingHeapOccupancyPercent=100",
+        "-XX:GCTimeRatio=1",
+        "-XX:+UnlockExperimentalVMOptions",
+        "-XX:G1ExpandByPercentOfAvailable=0",
+        "-XX:+ExplicitGCInvokesConcurrent",
+        "-XX:+ExitOnOutOfMemoryError",
+        "-XX:MinHeapFreeRatio=1",
+        "-XX:MaxHeapFreeRatio=2");
+  }
+
+  /** What has gone back to the system lies in many pieces, as after evictions. */
+  static final class Holes {
+    static void main() {
+      HeapTrimmer.start();
+      await().until(HeapTrimmer::isRunning);
+      byte[][] slabs = new byte[62][];
+      Arrays.setAll(
+          slabs, i -> new byte[((i > 32 && i % 4 == 1 ? 10 : 3) << 20) - Heap.ARRAY_HEADER]);
+      // Small objects from the heap's end will take the room that G1 commits at its start.
+      Arrays.setAll(slabs, i -> i >= 20 && i % 4 >= 2 ? null : slabs[i]);
+      HeapTrimmer.awaitNewCycle();
+      byte[][] small = new byte[7400][8000];
+      Arrays.setAll(slabs, i -> i % 4 == 0 || i % 4 == 2 ? null : slabs[i]);
+      HeapTrimmer.awaitNewCycle();
+      HeapTrimmer.awaitNewCycle();
+
+      assertThat(Heap.tryBytes(14 << 20) != null).isTrue();
+
+      Arrays.fill(slabs, null);
+      Arrays.fill(small, null);
+      await("the heap shrinks again")
+          .atMost(Duration.ofMinutes(1))
+          .until(() -> Runtime.getRuntime().totalMemory() < 128 << 20);
+    }
+  }
+
+  private static void runInSmallHeap(Class<?> main, String... options) throws Exception {
+    List<String> command = new ArrayList<>();
+    command.add(ProcessHandle.current().info().command().orElse("java"));
+    command.addAll(List.of("-Xmx256m", "-XX:+UseG1GC", "-XX:TieredStopAtLevel=1"));
+    command.addAll(List.of(options));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     String output = Bytes.string(process.getInputStream().readAllBytes());
     assertThat(process.waitFor()).as(output).isZero();
   }
