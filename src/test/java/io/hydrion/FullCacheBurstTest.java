@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.hydrion.event.proto.Proto;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -18,8 +19,12 @@ import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.PoolOptions;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,11 +34,11 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Large writes that arrive at once on the HTTP port of a full heap wait, and none is refused. */
 class FullCacheBurstTest extends FullCacheFixture {
-  private static final int REQUESTS = 32;
   private static final String VALUE = "x".repeat(3 * MB);
 
   private final Vertx vertx = Vertx.vertx();
   private int httpPort;
+  private int requests = 32;
 
   @BeforeEach
   void fillTheHeap() throws IOException {
@@ -62,6 +67,33 @@ class FullCacheBurstTest extends FullCacheFixture {
     assertThat(post(version, "/table.load/t#", "text/csv", rows)).containsOnly("200");
   }
 
+  @ParameterizedTest
+  @EnumSource(names = {"HTTP_1_1", "HTTP_2"})
+  void aCrowd_leavesNineTenthsOfTheCache(HttpVersion version) throws Exception {
+    long limit = info("maxmemory_effective");
+    byte[] value = new byte[MB + MB / 2];
+    new SplittableRandom(1).nextBytes(value);
+    requests = 200;
+    FutureTask<List<String>> burst =
+        new FutureTask<>(() -> post(version, "/set/k#", "text/plain", Buffer.buffer(value)));
+    Thread.ofVirtual().start(burst);
+
+    LongAccumulator least = new LongAccumulator(Math::min, limit);
+    await()
+        .atMost(TIMEOUT.multipliedBy(3))
+        .until(
+            () -> {
+              least.accumulate(info("used_memory_dataset"));
+              return burst.isDone();
+            });
+
+    assertThat(burst.get()).containsOnly("200");
+    assertThat(least.get()).isGreaterThan(limit / 10 * 9);
+    assertThat(client.keys(Bytes.of("k[0-9]*")))
+        .isNotEmpty()
+        .allMatch(key -> Arrays.equals(client.get(key), value));
+  }
+
   @Test
   void grpcMessages() throws TimeoutException {
     Proto.AppendRequest one =
@@ -74,7 +106,7 @@ class FullCacheBurstTest extends FullCacheFixture {
     assertThat(grpc("Append", one)).containsOnly("200");
     assertThat(grpc("AppendMany", batch, batch)).containsOnly("200");
 
-    assertThat((List<?>) call("EVENT.INFO e")).element(1).isEqualTo(3L * REQUESTS);
+    assertThat((List<?>) call("EVENT.INFO e")).element(1).isEqualTo(3L * requests);
   }
 
   private List<String> grpc(String method, Message... messages) throws TimeoutException {
@@ -96,9 +128,9 @@ class FullCacheBurstTest extends FullCacheFixture {
                 .setHttp2ClearTextUpgrade(false)
                 .setDefaultHost("127.0.0.1")
                 .setDefaultPort(httpPort),
-            new PoolOptions().setHttp1MaxSize(REQUESTS));
+            new PoolOptions().setHttp1MaxSize(requests).setHttp2MaxSize(requests / 50 + 1));
     List<Future<String>> statuses =
-        IntStream.range(0, REQUESTS)
+        IntStream.range(0, requests)
             .mapToObj(
                 i ->
                     http.request(HttpMethod.POST, path.replace("#", "" + i))

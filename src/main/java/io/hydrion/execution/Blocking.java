@@ -5,6 +5,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.LargeReplies;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
@@ -37,6 +38,8 @@ public final class Blocking {
    * second, since the clock may be set.
    */
   private static final long CHECK_MILLIS_MAX = 100;
+
+  private static final int LARGE_REPLY_BYTES = 16 * 1024;
 
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -284,9 +287,23 @@ public final class Blocking {
       if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
+        if (reply.length
+            > LARGE_REPLY_BYTES) { // one entry of a stream may go to a thousand readers
+          LargeReplies replies = context.clientMemory().replies();
+          waiter.session.output().whenSent(replies.lease(reply.length)::release);
+          if (waiter != waiting.getLast() && replies.defers(() -> serveWhenThereIsRoom(key))) {
+            return;
+          }
+        }
       } else if (there && !existsNow(shard, key, entry)) {
         return;
       }
+    }
+  }
+
+  private void serveWhenThereIsRoom(DatabaseKey key) {
+    if (!context.clientMemory().replies().defers(() -> serveWhenThereIsRoom(key))) {
+      tryAgainAt(key, context.clock().millis());
     }
   }
 

@@ -312,12 +312,18 @@ public final class CommandExecutor {
     if (missing != 0) {
       worker.locks().holdMore(missing);
     }
+    invokeWithRoom(worker, request, out);
+    worker.effects().endNested();
+  }
+
+  /** Runs a command whose locks have to stay held, and repeats it after making room. */
+  private void invokeWithRoom(Worker worker, Request request, RespWriter out) {
     CommandSpec command = request.command();
     DirectReclaim reclaim = context.reclaim().get();
     long room = 0;
     boolean mayRepeat = !worker.isReplaying();
     for (int failures = 1; ; failures++) {
-      if (command.has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
+      if (command.has(CommandFlags.DENYOOM) && worker.isNested() && !worker.isReplaying()) {
         reclaim.prepareNested(request);
       }
       worker.timer().calling(command);
@@ -331,7 +337,6 @@ public final class CommandExecutor {
                   || (room > lacking && reclaim.makeRoomNested(request, lacking)))
               && failures < REPEATS_MAX;
     }
-    worker.effects().endNested();
   }
 
   /**
@@ -374,7 +379,9 @@ public final class CommandExecutor {
       request.point(waiter.command, waiter.session);
       request.setRetry();
       CommandInterceptor current = interceptor;
-      if (current != null && current.isHeld(request)) {
+      // A timer may retry it long after the write that has made its key ready.
+      boolean isPaused = worker.current() == null && pause.holdsBack(request.flags());
+      if (isPaused || (current != null && current.isHeld(request))) {
         long soon = context.clock().millis() + HELD_MILLIS;
         waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
         return null;
@@ -382,7 +389,7 @@ public final class CommandExecutor {
       worker.timer().restart();
       String refusal = Authorization.refuse(waiter.session, request);
       if (refusal == null) {
-        invoke(worker, request, handlers[request.command().id()], out);
+        invokeWithRoom(worker, request, out);
       } else {
         out.error(refusal);
       }
@@ -434,8 +441,7 @@ public final class CommandExecutor {
         worker.storeRules().prefetch(request);
       }
       awaitAllowed(worker, request);
-      worker.timer().calling(request.command());
-      invoke(worker, request, handlers[request.command().id()], worker.out());
+      invokeWithRoom(worker, request, worker.out());
       return copyReply(request, worker.out());
     } finally {
       LogTags.swap(outer);
@@ -444,9 +450,19 @@ public final class CommandExecutor {
   }
 
   /** Closes the client if the heap has no room for the copy. */
-  private static byte[] copyReply(Request request, RespWriter out) {
+  private byte[] copyReply(Request request, RespWriter out) {
     byte[] reply = BufferPool.tryAllocate(out.length());
     if (reply == null) {
+      boolean unused =
+          context
+              .reclaim()
+              .get()
+              .makeRoomNested(request, out.length() + (long) SlabAllocator.SMALL_MAX);
+      request.worker().effects().append(); // the evictions
+      reply = BufferPool.tryAllocate(out.length());
+    }
+    if (reply == null) {
+      LOG.warn("Closing client {}: no room for its reply", request.session().address());
       request.session().output().close(true);
       reply = Bytes.EMPTY;
     }
@@ -750,7 +766,10 @@ public final class CommandExecutor {
             && !request.isReplaying()) {
           throw new CommandError("OOM there is no room for more messages in one script");
         }
-        if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
+        // A step after background work checks for itself: it cannot be repeated from here.
+        if (slabs.isStarved()
+            && request.command().has(CommandFlags.DENYOOM)
+            && handler == handlers[request.command().id()]) {
           request.requireHeadroom();
         }
         if (request.command().has(CommandFlags.WRITE)) {
@@ -787,15 +806,18 @@ public final class CommandExecutor {
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);
-      if (request.worker().isCalledByScript()) {
-        if (mayRepeat && isRepeatable(request, e.bytes(), changes)) {
-          request.worker().lackingBytes = e.bytes();
-          return Handling.NO_MEMORY;
-        }
+      boolean hasDoneNothing =
+          e.bytes() > 0
+              && out.drained() == drained
+              && (request.command().has(CommandFlags.READONLY)
+                  || (request.command().has(CommandFlags.WRITE)
+                      && request.worker().stats().dirty == changes));
+      if (mayRepeat && hasDoneNothing && e.isWorthRetrying()) {
+        request.worker().lackingBytes = e.bytes();
+        return Handling.NO_MEMORY;
+      } else if (request.worker().isCalledByScript()) {
         out.error("OOM there is no room for the reply to the script's command");
-      } else if (e.bytes() > 0
-          && out.drained() == drained
-          && request.command().has(CommandFlags.READONLY)) {
+      } else if (hasDoneNothing) {
         out.error("OOM there is no room for the reply");
       } else {
         session.closeAfterReply();

@@ -11,10 +11,15 @@ public interface DirectReclaim {
 
   /**
    * As above, for a transaction, script or command that must not fail half-way. The worker keeps
-   * its locks. The request's keys stay, but may move: they have to be looked up again. Unless the
-   * command stores data, the keys keep 90 % of the limit.
+   * its locks. The request's keys stay, but may move: they have to be looked up again.
    */
   boolean makeRoomNested(Request request, long bytes);
+
+  /**
+   * As above, for the data of a script, which could grow without end. The keys keep 90 % of the
+   * limit, less the copies of its arguments and of the longest reply that it has got.
+   */
+  boolean makeRoomForScript(Request script, long bytes, long replyBytes);
 
   /**
    * As above, before a write: for its arguments, and for what earlier ones have stored in excess.

@@ -474,7 +474,10 @@ public final class Request implements Arguments {
   public void requireHeapWithinLimit() {
     MemoryBudget budget = worker.context().budget();
     if (!isReplaying() && budget.heapExcess() > budget.capacity() / 32) {
-      throw new StoreFullException("the heap is full");
+      // A command that stores data has had its evictions already.
+      throw command().has(CommandFlags.DENYOOM)
+          ? new StoreFullException("the heap is full")
+          : StoreFullException.beforeChanges(0);
     }
   }
 

@@ -332,7 +332,7 @@ public final class Worker implements MessageSender {
   // ---- nested commands, and commands of waiting clients
 
   /** Whether the running command is nested in another one, whose locks and record it shares. */
-  boolean isNested() {
+  public boolean isNested() {
     return depth > 0;
   }
 

@@ -75,6 +75,8 @@ public final class MemoryBudget implements AutoCloseable {
   /** The share that counts even when the heap has room: enough for the usual connections. */
   private static final int TRANSIENT_SHARE_MIN = 100;
 
+  private static final int LOW_WATERMARK_PERCENT = 93;
+
   private static final long TRANSIENT_MIN = 1 << 20;
 
   /** A transient part may hold this much even when maxmemory is less. */
@@ -259,7 +261,22 @@ public final class MemoryBudget implements AutoCloseable {
     // that.
     long forLoading = Math.max(0, slabs.loadBytes() - capacity / 18);
     long most = Math.max(0, capacity - bytes(Part.DATABASES) - forLoading);
-    return slabs.isStarved() ? Math.min(most, slabs.fittingBytes() / 10 * 9) : most;
+    // What is in transit has taken its part of a full heap already, and must not count twice.
+    return slabs.isStarved()
+        ? Math.min(
+            most,
+            slabs.fittingBytes() / 10 * 9
+                + Math.min(read(Part.CLIENTS) + sampledTransient, transientMax(most)))
+        : most;
+  }
+
+  /**
+   * How many bytes of keys can go before a cache comes close to 90 % of its limit. A value is
+   * evicted whole, so this stops short of that.
+   */
+  public long aboveLowWatermark() {
+    long resident = read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident;
+    return resident - configuredLimit() / 100 * LOW_WATERMARK_PERCENT;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */

@@ -18,7 +18,7 @@ public enum Metric {
   CONFIGURED_HZ(GAUGE, "The directive hz"),
   CONNECTED_CLIENTS(GAUGE, "Connections, without replicas"),
   BLOCKED_CLIENTS(GAUGE, "Clients in a blocking command"),
-  CLIENTS_WAITING_FOR_MEMORY(GAUGE, "Clients whose large requests wait to be read"),
+  CLIENTS_WAITING_FOR_MEMORY(GAUGE, "Clients whose large requests or replies wait for memory"),
   MAXCLIENTS(GAUGE, "max_clients", "The limit of connections"),
   TRACKING_CLIENTS(GAUGE, "Clients with client-side caching"),
   PUBSUB_CLIENTS(GAUGE, "Clients with subscriptions"),

@@ -14,4 +14,16 @@ public interface ReplySink {
   default boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
     return false;
   }
+
+  /** Whether it keeps whole replies on the heap, instead of sending them as they come. */
+  default boolean collects() {
+    return false;
+  }
+
+  /**
+   * Gets room to {@linkplain #collects collect} this many more bytes.
+   *
+   * @throws ReplyTooLargeException when there is none
+   */
+  default void reserve(long bytes) {}
 }

@@ -24,6 +24,9 @@ public final class RespWriter {
   /** A buffer beyond this size is released after use. */
   private static final int KEPT_MAX = 1024 * 1024;
 
+  /** Room after a large value, so that the rest of its reply does not double the buffer. */
+  private static final int TRAILING_BYTES = 2048;
+
   private static final byte[] NEWLINE = Bytes.of("\r\n");
   private static final byte[] OK = Bytes.of("+OK\r\n");
   private static final byte[] NIL2 = Bytes.of("$-1\r\n");
@@ -159,6 +162,27 @@ public final class RespWriter {
     boolean unused = ensure(bytes);
   }
 
+  /** Whether whole replies stay on the heap, so that a large one may find no room. */
+  public boolean collects() {
+    return !muted && (sink == null || sink.collects());
+  }
+
+  /**
+   * Gets room for a reply of about this size, before a write removes what it is going to return.
+   *
+   * @throws ReplyTooLargeException when there is none
+   */
+  public void expect(long bytes) {
+    boolean deferred = defersOverflow;
+    defersOverflow = false;
+    if (sink == null || bytes <= DRAIN_AT) {
+      reserve(bytes + 32);
+    } else if (!muted) {
+      sink.reserve(length + bytes);
+    }
+    defersOverflow = deferred;
+  }
+
   /** From now on, a reply that finds no room is cut short instead of throwing. */
   public void deferOverflow() {
     defersOverflow = true;
@@ -198,7 +222,8 @@ public final class RespWriter {
     }
     long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
     long doubled = Math.min(buffer.length * 2L, most);
-    byte[] grown = needed > most ? null : tryTake((int) Math.max(doubled, needed), most);
+    long padded = more > DRAIN_AT ? Math.min(needed + TRAILING_BYTES, most) : needed;
+    byte[] grown = needed > most ? null : tryTake((int) Math.max(doubled, padded), most);
     if (grown == null && needed + needed / 8 < doubled) {
       grown = tryTake((int) (needed + needed / 8), most);
     }
@@ -214,9 +239,9 @@ public final class RespWriter {
     return grown != null;
   }
 
-  private static byte @Nullable [] tryTake(int size, long most) {
+  private byte @Nullable [] tryTake(int size, long most) {
     byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
-    return idle != null ? idle : Heap.tryBytes(size, Heap.isOrdinaryBuffer(size));
+    return idle != null ? idle : Heap.tryBytes(size, defersOverflow || Heap.isOrdinaryBuffer(size));
   }
 
   public void ok() {
@@ -344,6 +369,8 @@ public final class RespWriter {
   private void largeBulk(ReplySink to, byte[] bytes, int off, int len) {
     if (len <= DRAIN_AT) {
       reserve(len + 32L); // if it has to be buffered, then in one piece
+    } else if (!defersOverflow) {
+      expect(len);
     }
     header('$', len);
     if (muted) {

@@ -46,6 +46,7 @@ final class CommandCaller {
   private int[] offsets = new int[16];
   private int[] lengths = new int[16];
 
+  private int longestReply;
   private @Nullable Worker worker;
   private @Nullable Request request;
   private @Nullable ScriptRun run;
@@ -60,13 +61,16 @@ final class CommandCaller {
     lua.setReclaim(needed -> lua.onProgramThread(() -> makeRoom(needed)));
   }
 
-  private boolean makeRoom(long needed) {
-    return run != null && context.reclaim().get().makeRoomNested(run.caller, needed);
+  /** Makes room on the heap for the running script; false when there is none. */
+  boolean makeRoom(long needed) {
+    return run != null
+        && context.reclaim().get().makeRoomForScript(run.caller, needed, longestReply);
   }
 
   /** Lets a script call commands, until {@link #end}. */
   void begin(ScriptRun current) {
     run = current;
+    longestReply = 0;
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
@@ -142,6 +146,7 @@ final class CommandCaller {
     current.hasWritten |= running.command().has(CommandFlags.WRITE);
     out.clear();
     executor.runNested(w, running, out);
+    longestReply = Math.max(longestReply, out.length());
     return replies.read(out.bytes(), out.length());
   }
 

@@ -11,6 +11,9 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +25,9 @@ final class LuaHost {
 
   /** The arguments of EVAL and FCALL before the keys: the name, what to run, how many keys. */
   private static final int HEAD = 3;
+
+  /** An argument becomes a string, and then a part of the command that stores it. */
+  private static final long ARGUMENT_COPIES = 2;
 
   private final LuaState lua;
   private final CommandCaller caller;
@@ -102,15 +108,44 @@ final class LuaHost {
     caller.begin(run);
     run.setHost(this);
     try {
+      long copies = ARGUMENT_COPIES * request.byteCount();
+      if (copies > SlabAllocator.SMALL_MAX
+          && copies > budget.allowance(Part.LUA)
+          && request.byteCount() < budget.allowanceMax()) {
+        boolean unused = caller.makeRoom(copies); // which raises that allowance
+      }
       LuaTable names = arguments(request, HEAD, HEAD + keys);
       Object result =
           LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
-      new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
+      reply(result, out);
     } catch (LuaError e) {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);
     } finally {
       caller.end();
+    }
+  }
+
+  /** The script cannot run again, but its result can be written again once there is room. */
+  private void reply(@Nullable Object result, RespWriter out) {
+    int length = out.length();
+    long drained = out.drained();
+    for (int failures = 1; ; failures++) {
+      try {
+        new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
+        return;
+      } catch (ReplyTooLargeException e) {
+        if (e.bytes() == 0 || out.drained() != drained) {
+          throw e;
+        }
+        out.truncate(length);
+        if (!e.isWorthRetrying()
+            || failures > CommandExecutor.REPEATS_MAX
+            || !caller.makeRoom(e.bytes() + SlabAllocator.SMALL_MAX)) {
+          out.error("OOM the script has run, but there is no room for the reply");
+          return;
+        }
+      }
     }
   }
 

@@ -1,14 +1,19 @@
 package io.hydrion.server;
 
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplySink;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClientOutput;
+import io.hydrion.session.LargeReplies;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -74,6 +79,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** How many bytes of replies the current call has so far, if they are limited. */
   private volatile int repliesBytes;
 
+  private volatile LargeReplies.@Nullable Lease lease;
+  private volatile boolean hasLackedRoom;
   private volatile int servedBytes;
   private volatile long heldBytes;
   private volatile boolean exceedsLimit;
@@ -152,7 +159,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Whether the client has been closed for its memory, with replies within their limit. */
   public boolean lacksMemory() {
-    return session.isCutOff() && !exceedsLimit;
+    return (session.isCutOff() || hasLackedRoom) && !exceedsLimit;
   }
 
   public Session session() {
@@ -238,6 +245,70 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       append(call, value, offset, valueLength, null);
       return true;
     }
+
+    @Override
+    public boolean collects() {
+      return true;
+    }
+
+    @Override
+    public void reserve(long bytes) {
+      long needed = call.repliesLength + bytes + TRAILING_BYTES;
+      if (needed <= call.replies.length || session.isCutOff()) {
+        return;
+      }
+      // Only such a command can wait or be refused without harm to those before it.
+      boolean isFirst = call.repliesLength == 0 && !worker.isNested();
+      boolean removes = isFirst && worker.request().command().has(CommandFlags.WRITE);
+      if (needed > repliesMax) {
+        if (removes) {
+          throw ReplyTooLargeException.refusal();
+        }
+        return;
+      }
+      ClientMemory clients = backend.context().clientMemory();
+      if (lease == null) {
+        boolean mayWait =
+            removes || (isFirst && worker.request().command().has(CommandFlags.READONLY));
+        if (mayWait && clients.replies().defers(LocalConnection.this::resume)) {
+          session.setHalt(Session.Halt.POSTPONED);
+          throw new ReplyTooLargeException(1); // so it is repeated
+        }
+        lease = clients.replies().lease(needed);
+      }
+      long grown = Math.clamp(2L * call.replies.length, needed, repliesMax);
+      // What a write has removed would be lost without room for its conversion, too.
+      long converted = removes ? needed : 0;
+      if (!tryResize(call, (int) grown)
+          || !(BufferPool.has(converted) || Heap.hasRoomFor(converted))) {
+        if (isFirst) {
+          call.replies = BufferPool.release(call.replies);
+        }
+        hasLackedRoom = true;
+        // No key is evicted for slow readers.
+        throw clients.replies().hasSlowReaders() && clients.closeSlowReaders()
+            ? ReplyTooLargeException.refusal()
+            : new ReplyTooLargeException(grown + converted);
+      }
+      countReplies(needed);
+      if (removes && session.isCutOff()) {
+        throw ReplyTooLargeException.refusal();
+      }
+    }
+  }
+
+  private void countReplies(long bytes) {
+    if (bytes > Math.max(repliesBytes, UNCOUNTED_MAX)) {
+      repliesBytes = (int) bytes;
+      backend.context().clientMemory().update(session);
+    }
+  }
+
+  /** Hands over what counts the last call's replies as under way; null unless they are large. */
+  public LargeReplies.@Nullable Lease takeLease() {
+    LargeReplies.Lease taken = lease;
+    lease = null;
+    return taken;
   }
 
   /** Adds replies to a call. */
@@ -258,10 +329,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       if (session.isCutOff()) {
         return;
       }
-      if (needed > UNCOUNTED_MAX) {
-        repliesBytes = (int) needed;
-        backend.context().clientMemory().update(session);
-      }
+      countReplies(needed);
     }
     long grown =
         Math.max(
@@ -276,12 +344,19 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Moves a call's replies to an array of this length; closes a limited client without room. */
   private boolean resize(Call call, int length) {
+    boolean hasRoom = tryResize(call, length);
+    if (!hasRoom) {
+      session.cutOff();
+    }
+    return hasRoom;
+  }
+
+  private boolean tryResize(Call call, int length) {
     byte[] array = BufferPool.reuse(length);
     if (array == null) {
       array = repliesMax == 0 ? new byte[length] : BufferPool.tryTake(length);
     }
     if (array == null) {
-      session.cutOff();
       return false;
     }
     System.arraycopy(call.replies, 0, array, 0, call.repliesLength);
@@ -292,7 +367,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
-    repliesBytes = 0;
+    if (repliesBytes > 0) {
+      repliesBytes = 0;
+      backend.context().clientMemory().update(session); // or it would pass for a slow reader
+    }
     Result replies = new Result(call.replies, call.repliesLength);
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
@@ -369,6 +447,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         () -> {
           Call call = calls.peek();
           if (isHalted && call != null) {
+            makeRoomForServed();
             takeServed(call);
             isHalted = false;
             if (session.resume() && call.at < call.length) {
@@ -380,6 +459,16 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
           }
           run();
         });
+  }
+
+  /** The command has run, so its reply would be lost without room for a copy. */
+  private void makeRoomForServed() {
+    int bytes = servedBytes;
+    if (repliesMax != 0 && bytes > UNCOUNTED_MAX && bytes <= repliesMax && lease == null) {
+      lease = backend.context().clientMemory().replies().lease(bytes);
+      boolean unused =
+          BufferPool.has(bytes) || backend.reclaimer().makeRoomForRequest(worker, null, bytes, 0);
+    }
   }
 
   private synchronized void takeServed(Call call) {

@@ -74,6 +74,7 @@ public final class ClientMemory {
   private final Sessions sessions;
   private final MemoryBudget budget;
   private final PendingLogins logins;
+  private final LargeReplies replies;
 
   /** Stand for connections that hold memory besides that of their clients. */
   private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
@@ -104,6 +105,7 @@ public final class ClientMemory {
 
   public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
     logins = new PendingLogins(clock);
+    replies = new LargeReplies(() -> Math.min(budget.spare() / 2, bound() / 3), clock);
     this.clock = clock;
     this.budget = budget;
     this.settings = settings;
@@ -117,6 +119,10 @@ public final class ClientMemory {
   /** The connections that have not logged in, whose memory is counted apart. */
   public PendingLogins logins() {
     return logins;
+  }
+
+  public LargeReplies replies() {
+    return replies;
   }
 
   /** Counts a session that is not among the {@link Sessions}, until {@link #forget}. */
@@ -328,12 +334,14 @@ public final class ClientMemory {
    */
   public synchronized boolean closeSlowReaders() {
     long now = clock.monotonicMillis();
+    // A response may lie in a pooled array of twice its length.
+    long tolerated = budget.transientMax() + 2 * replies.promptBytes();
     List<Holder> readers =
         unsentSince.keySet().stream()
             .map(each -> new Holder(each, each.heldBytes.get(), each.output().pendingBytes()))
             .sorted(Comparator.comparingLong(Holder::unsent).reversed())
             .toList();
-    long excess = readers.stream().mapToLong(Holder::unsent).sum() - budget.transientMax();
+    long excess = readers.stream().mapToLong(Holder::unsent).sum() - tolerated;
     for (Holder reader : readers) {
       if (excess > 0 && now - unsentSince.getOrDefault(reader.session, now) >= SLOW_MILLIS) {
         excess -= reader.unsent;

@@ -79,6 +79,11 @@ public interface ClientOutput {
     sent.run();
   }
 
+  /** Runs a task when what has been sent so far has left; perhaps never, if that is dropped. */
+  default void whenSent(Runnable task) {
+    execute(task);
+  }
+
   /**
    * Closes the connection; if {@code gently}, after everything sent before has been transmitted.
    */

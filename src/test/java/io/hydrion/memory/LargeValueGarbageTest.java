@@ -132,7 +132,7 @@ class LargeValueGarbageTest {
             }
           };
       assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(body == null ? 0.5 : 1.5); // Vert.x copies each chunk that it receives
+          .isLessThan(0.5);
     }
   }
 

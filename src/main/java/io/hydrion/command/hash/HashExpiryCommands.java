@@ -380,7 +380,14 @@ public final class HashExpiryCommands {
       Request request, RespWriter out, Entry entry, boolean found, int first) {
     out.array(request.argc() - first);
     if (found) {
-      return request.db().hash(entry);
+      HashValue hash = request.db().hash(entry);
+      long bytes = 0;
+      for (int i = first; i < request.argc() && out.collects(); i++) {
+        boolean isThere = hash.find(request.bytes(), request.offset(i), request.length(i));
+        bytes += isThere ? hash.valueLength() : 0;
+      }
+      out.expect(bytes); // too much if a field is named twice, but its client is charged for that
+      return hash;
     }
     for (int i = first; i < request.argc(); i++) {
       out.nil();

@@ -321,7 +321,9 @@ public final class InfoSections {
     out.put(Metric.PUBSUB_CLIENTS, context.pubSub().clients());
     out.put(Metric.WATCHING_CLIENTS, watching);
     out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, context.waiters().timed().size());
-    out.put(Metric.CLIENTS_WAITING_FOR_MEMORY, sources.reclaimer().largeRequests().waiting());
+    out.put(
+        Metric.CLIENTS_WAITING_FOR_MEMORY,
+        sources.reclaimer().largeRequests().waiting() + context.clientMemory().replies().waiting());
     out.put(Metric.TOTAL_WATCHED_KEYS, context.watches().distinctKeys());
     out.put(Metric.TOTAL_BLOCKING_KEYS, awaitedKeys(false));
     out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, awaitedKeys(true));

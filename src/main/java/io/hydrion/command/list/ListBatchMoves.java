@@ -179,6 +179,7 @@ public final class ListBatchMoves {
     long[] bytes = {(long) n * BYTES_AN_ELEMENT};
     from.seek(first);
     from.visit(n, (a, at, len) -> bytes[0] += 2L * len);
+    out.expect(bytes[0] / 2);
     MemoryCheck.forBytes(bytes[0]);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));

@@ -197,7 +197,7 @@ public final class ListCommands {
   /** Pops an element from a non-empty list, and replies with it. */
   static void popOne(Request request, RespWriter out, Entry entry, ListValue list, boolean front) {
     list.end(front);
-    out.failOnOverflow();
+    out.expect(list.length());
     out.bulk(list.bytes(), list.offset(), list.length());
     list.pop(front);
     request.db().changedElements(entry, list, front ? "lpop" : "rpop");

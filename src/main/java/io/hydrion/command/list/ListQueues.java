@@ -254,6 +254,7 @@ public final class ListQueues {
     ListValue to = db.otherList(target);
     from = again(db, source); // the lookup may have removed an expired key
     from.end(fromFront);
+    out.expect(from.length());
     to.push(from.bytes(), from.offset(), from.length(), toFront);
     db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
     db.ready(target);
@@ -277,6 +278,7 @@ public final class ListQueues {
       boolean toFront) {
     list.end(fromFront);
     int n = list.length();
+    out.expect(n);
     byte[] element = list.copied();
     out.bulk(element, 0, n);
     if (fromFront != toFront) {

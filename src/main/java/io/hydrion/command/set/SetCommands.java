@@ -216,6 +216,9 @@ public final class SetCommands {
   private static void popOne(Request request, SetValue set, long i, long count, RespWriter out) {
     set.random(request.random());
     byte[] a = set.bytes();
+    if (i == 0) {
+      out.expect(set.length());
+    }
     out.bulk(a, set.offset(), set.length());
     nameRemoval(request, i, count, a, set.offset(), set.length());
     set.removeFound();
@@ -233,6 +236,9 @@ public final class SetCommands {
   private static void popSome(
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long size = set.size();
+    if (count > 1 && count < size && out.collects()) { // by the average: they are yet to be drawn
+      out.expect(request.db().partition(entry).bytesOf(entry) / size * count);
+    }
     if (count == 0 || size == 0) {
       out.set(0);
     } else if (count >= size) {

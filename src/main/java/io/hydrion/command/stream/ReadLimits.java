@@ -71,14 +71,24 @@ final class ReadLimits {
     }
     entries++;
     if (bytesMax != Long.MAX_VALUE) {
-      int idLength = Bytes.unsignedLength(at.ms()) + 1 + Bytes.unsignedLength(at.seq());
-      bytes += 4 + bulk(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());
-      while (at.nextField()) {
-        bytes += bulk(at.fieldLength()) + bulk(at.valueLength());
-      }
-      bytes += isClaimed ? 8 : 0;
+      bytes += replyBytes(at) + (isClaimed ? 8 : 0);
     }
     return true;
+  }
+
+  /** Whether a reply that has so many entries and bytes may get another entry. */
+  boolean allowsMoreThan(long entryCount, long byteCount) {
+    return entryCount < entriesMax && byteCount < bytesMax;
+  }
+
+  /** The length of the entry that a cursor is at, in a reply. */
+  static long replyBytes(StreamCursor at) {
+    int idLength = Bytes.unsignedLength(at.ms()) + 1 + Bytes.unsignedLength(at.seq());
+    long sum = 4 + bulk(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());
+    while (at.nextField()) {
+      sum += bulk(at.fieldLength()) + bulk(at.valueLength());
+    }
+    return sum;
   }
 
   private static long bulk(int length) {

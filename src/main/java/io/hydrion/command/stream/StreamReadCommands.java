@@ -117,9 +117,11 @@ public final class StreamReadCommands {
   }
 
   private void run() {
-
     for (int i = 0; i < streams; i++) {
       check(i);
+    }
+    if (isGroup && out.collects()) {
+      out.expect(newEntriesBytes());
     }
     for (int i = 0; i < streams; i++) {
       prepare(i);
@@ -266,6 +268,28 @@ public final class StreamReadCommands {
   }
 
   // ---- finding entries
+
+  /** How much of the reply the entries take that the group is about to deliver. */
+  private long newEntriesBytes() {
+    long bytes = 0;
+    long entries = 0;
+    for (int i = 0; i < streams; i++) {
+      Entry entry = request.key(keyAt(i));
+      if (!isNew(i) || !request.db().peek(entry) || entry.type() != ValueType.STREAM) {
+        continue;
+      }
+      StreamValue stream = request.db().stream(entry);
+      readId(i, stream, groupOf(stream));
+      id.increment();
+      boolean more = hasEntries(stream);
+      for (long n = 1; more && (limits == null || limits.allowsMoreThan(entries, bytes)); n++) {
+        entries++;
+        bytes += ReadLimits.replyBytes(stream.cursor());
+        more = n != count && stream.cursor().next();
+      }
+    }
+    return bytes;
+  }
 
   /** Determines the result of a stream; entries for a consumer are taken from the group. */
   private void prepare(int i) {

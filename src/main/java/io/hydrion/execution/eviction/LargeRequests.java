@@ -115,7 +115,9 @@ public final class LargeRequests {
     synchronized (this) {
       if (current == null) {
         beginTurn(sender, bytes);
-      } else if (current != sender && !waiters.containsKey(sender)) {
+      } else if (current == sender) {
+        turnBytes = Math.max(turnBytes, bytes); // its length was not known in advance
+      } else if (!waiters.containsKey(sender)) {
         Waiter waiter = new Waiter(sender, sender.flow(), bytes, wastedMillis);
         waiters.put(sender, waiter);
         queue.add(waiter.flow, sender);

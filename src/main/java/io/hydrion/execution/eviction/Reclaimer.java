@@ -21,6 +21,7 @@ import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.store.NamedStore;
 import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Scheduler;
+import it.unimi.dsi.fastutil.ints.IntSet;
 import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.Locale;
 import java.util.concurrent.Future;
@@ -47,6 +48,11 @@ public final class Reclaimer implements DirectReclaim {
   /** Events or rows are copied for the waiting command, for the store, and for its file. */
   public static final int EVENT_COPIES = 3;
 
+  /**
+   * A value passes a script in a buffer, a string and another buffer, and is copied for a thread.
+   */
+  private static final int VALUE_COPIES = 4;
+
   private static final long TICK_MS = 100;
   private static final long BLOCKED_MS = 5;
   private static final int TICKS_PER_RETRY = 300;
@@ -65,6 +71,7 @@ public final class Reclaimer implements DirectReclaim {
   private static final int ASSISTS_MAX = 32;
   private static final int DIRECT_ROUNDS_MAX = 12;
   private static final int COMPACTING_ROUNDS_MAX = 3;
+  private static final int SPARING_ROUNDS_MAX = 3;
   private static final int DIRECT_STEPS_MAX = 50_000;
 
   /** A shard that is held counts as this many steps, so that nobody waits long for it. */
@@ -152,6 +159,7 @@ public final class Reclaimer implements DirectReclaim {
     slabs.trim();
     BufferPool.trim();
     largeRequests.tick();
+    context.clientMemory().replies().tick();
     if (context.keyspace().stores().all().stream().anyMatch(NamedStore::isFull)) {
       eviction.shrinkSoon();
     }
@@ -238,12 +246,7 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public void assist(Worker worker, int bytes) {
-    long excess = budget.heapExcess();
-    if (excess > budget.capacity() / 32) { // a command has stored much more than it was sent
-      while (excess > 0 && eviction.evictBytes(worker, LARGE_BYTES, IntSets.EMPTY_SET)) {
-        excess = Math.min(excess - LARGE_BYTES, budget.heapExcess()); // other writers assist too
-      }
-    }
+    evictExcess(worker, IntSets.EMPTY_SET);
     if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
       boolean unused = makeRoom(worker, null, LARGE_BYTES, 0);
     }
@@ -252,6 +255,15 @@ public final class Reclaimer implements DirectReclaim {
     }
     if (needsAssistance()) {
       runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
+    }
+  }
+
+  private void evictExcess(Worker worker, IntSet sparedHashes) {
+    long excess = budget.heapExcess();
+    if (excess > budget.capacity() / 32) { // a command has stored much more than it was sent
+      while (excess > 0 && eviction.evictBytes(worker, LARGE_BYTES, sparedHashes)) {
+        excess = Math.min(excess - LARGE_BYTES, budget.heapExcess()); // other writers assist too
+      }
     }
   }
 
@@ -317,6 +329,9 @@ public final class Reclaimer implements DirectReclaim {
 
   /** As above, for a command, whose keys stay. */
   public boolean makeRoomOnHeap(Worker worker, Request request, long bytes) {
+    if (!request.hasFlag(CommandFlags.DENYOOM) && request.hasFlag(CommandFlags.WRITE)) {
+      evictExcess(worker, new OwnKeys(request).hashes()); // see Request.requireHeapWithinLimit
+    }
     return makeRoom(worker, request, 0, bytes);
   }
 
@@ -399,7 +414,8 @@ public final class Reclaimer implements DirectReclaim {
    */
   private boolean reclaim(
       Worker worker, OwnKeys own, long spanBytes, long arrayBytes, LongPredicate evict) {
-    for (int round = 0; round < DIRECT_ROUNDS_MAX; round++) {
+    int spared = 0;
+    for (int round = 0; round < DIRECT_ROUNDS_MAX + spared; round++) {
       worker.forgetValues();
       runSteps(DIRECT_STEPS_MAX);
       if (heapBytes(spanBytes, arrayBytes) > 0) {
@@ -412,10 +428,22 @@ public final class Reclaimer implements DirectReclaim {
       }
       long shortage = Heap.shortage(needed);
       long keys = context.keyspace().memory();
+      long expendable = budget.aboveLowWatermark();
+      if (expendable <= 0
+          && spared < SPARING_ROUNDS_MAX
+          && wasteBytes() + BufferPool.idleBytes() > shortage) {
+        spared++; // dropping idle buffers and moving the keys together may be enough
+        BufferPool.clear();
+        defragmenter.request(Effort.URGENT);
+        continue;
+      }
+      long wanted = Math.max(shortage, keys / 64);
       // Keys that a snapshot still holds, or that could not be moved together, free nothing.
-      boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
+      boolean isFutile = round > spared && slabs.reservedBytes() > keys + keys / 2 + shortage;
       boolean hasEvicted =
-          shortage <= evictableBytes(own) && !isFutile && evict.test(Math.max(shortage, keys / 64));
+          shortage <= evictableBytes(own)
+              && !isFutile
+              && evict.test(expendable > 0 ? Math.min(wanted, expendable) : wanted);
       // A replica, or a server that evicts nothing, may still gain enough by moving keys together.
       wasShort |= hasEvicted && arrayBytes > 0;
       if (!hasEvicted
@@ -432,10 +460,30 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomNested(Request request, long bytes) {
-    return makeRoomNested(request, 0, bytes);
+    if (request.command().has(CommandFlags.DENYOOM) && !request.isRetry()) {
+      return makeRoomNested(request, 0, bytes, Long.MAX_VALUE);
+    } else if (request.command().has(CommandFlags.WRITE)
+        && !request.worker().effects().isCollecting()) {
+      evictExcess(request);
+    }
+    return makeRoomNested(request, 0, bytes, copiesOf(bytes));
   }
 
-  private boolean makeRoomNested(Request request, long spanBytes, long arrayBytes) {
+  @Override
+  public boolean makeRoomForScript(Request script, long bytes, long replyBytes) {
+    return makeRoomNested(script, 0, bytes, copiesOf(Math.max(script.byteCount(), replyBytes)));
+  }
+
+  /** Replies add up, in a transaction and among waiters, but only one value may displace keys. */
+  private long copiesOf(long valueBytes) {
+    return Math.min(VALUE_COPIES * valueBytes, budget.limit() / 3);
+  }
+
+  /**
+   * @param displacedMax how many bytes of keys may be missing from 90 % of the limit afterwards
+   */
+  private boolean makeRoomNested(
+      Request request, long spanBytes, long arrayBytes, long displacedMax) {
     Worker worker = request.worker();
     if (Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes))) {
       return true;
@@ -443,11 +491,10 @@ public final class Reclaimer implements DirectReclaim {
       return false;
     }
     OwnKeys own = new OwnKeys(request);
-    boolean stores = request.command().has(CommandFlags.DENYOOM);
-    if (!stores && request.isNested()) {
+    if (!request.command().has(CommandFlags.DENYOOM) && request.isNested()) {
       own.addAll(worker.request()); // the script's or transaction's
     }
-    long kept = stores ? 0 : budget.limit() / 10 * 9;
+    long kept = Math.max(0, budget.limit() / 10 * 9 - displacedMax);
     LongPredicate evict =
         owed -> {
           long allowed = Math.min(owed, context.keyspace().memory() - kept);
@@ -464,7 +511,8 @@ public final class Reclaimer implements DirectReclaim {
           makeRoomNested(
               request,
               spanBytes(request, bytes),
-              request.isCalledByScript() ? copies() * bytes : 0);
+              request.isCalledByScript() ? copies() * bytes : 0,
+              Long.MAX_VALUE);
     }
     evictExcess(request);
   }

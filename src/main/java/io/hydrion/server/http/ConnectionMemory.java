@@ -24,8 +24,11 @@ import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.impl.VertxHttpRequestDecoder;
+import it.unimi.dsi.fastutil.ints.Int2ObjectMap;
+import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
@@ -58,6 +61,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   /** After so many bytes, Vert.x knows the version of HTTP. */
   private static final int PREFACE_BYTES = 24;
 
+  /** What Vert.x gives as the id of an HTTP/1 request's stream. */
+  private static final int HTTP1_STREAM = -1;
+
   private final ChannelHandlerContext socket;
   private final ClientMemory clients;
   private final Clock clock;
@@ -68,6 +74,9 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** The large bodies that the client is free to send. */
   private final Set<BodyAdmission> arriving = new HashSet<>();
+
+  /** Who reads the body of each request, by its stream's id. */
+  private final Int2ObjectMap<BodyReader> readers = new Int2ObjectOpenHashMap<>(1);
 
   private @Nullable RequestDecoder decoder;
   private @Nullable Http2ConnectionHandler http2;
@@ -171,7 +180,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
     ChannelHandlerContext theirs = pipeline.context(VertxHttpRequestDecoder.class);
     if (theirs != null) {
-      decoder = new RequestDecoder(EventLoopServer.DECODING);
+      decoder = new RequestDecoder(EventLoopServer.DECODING, () -> readers.get(HTTP1_STREAM));
       pipeline.replace(theirs.name(), theirs.name(), decoder);
     }
     return theirs != null;
@@ -188,7 +197,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       decoder.served(); // the request that upgrades the connection
     }
     Http2Faults.connected(handler);
-    backlog = new Http2Backlog(handler.decoder());
+    backlog = new Http2Backlog(handler.decoder(), readers::get);
     handler.decoder().frameListener(backlog);
     inputBytes += HTTP2_BYTES;
     handler
@@ -251,6 +260,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** The connection has ended. */
   void release() {
+    List.copyOf(readers.values()).forEach(BodyReader::close);
     clients.forget(account);
   }
 
@@ -289,6 +299,15 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     } else if (streams.computeIfPresent(request.streamId(), (id, old) -> old + bytes) != null) {
       addInput(bytes);
     }
+  }
+
+  /** Offers the chunks of a request's body to a reader, until {@link #removeReader}. */
+  void addReader(HttpServerRequest request, BodyReader reader) {
+    readers.put(request.streamId(), reader);
+  }
+
+  void removeReader(HttpServerRequest request, BodyReader reader) {
+    readers.remove(request.streamId(), reader);
   }
 
   /** All requests have been answered. */

@@ -17,6 +17,7 @@ import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.session.ClientMemory;
+import io.hydrion.session.LargeReplies;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
@@ -36,7 +37,6 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,11 +52,6 @@ public final class Exchange {
 
   private static final int PIECE_BYTES = 256 * 1024;
 
-  /** Room after a body, for the rest of its command. */
-  private static final int TRAILING_BYTES = 2048;
-
-  private static final Pattern LENGTH = Pattern.compile("\\d{1,18}");
-
   private final RoutingContext context;
   private final HttpClientConnection connection;
   private final ClientMemory clientMemory;
@@ -70,14 +65,16 @@ public final class Exchange {
   /** What {@link #holdInput} has counted. */
   private long inputBytes;
 
-  /** The buffer that the body is read into, which is counted as input. */
-  private @Nullable OutputBuffer received;
+  /** Null unless the body is read; its buffer is counted as input. */
+  private @Nullable BodyReader reader;
 
-  private boolean isReceivingBody;
   private long arrivedBytes;
 
   /** Null unless the body is large. */
   private @Nullable BodyAdmission admission;
+
+  /** Null unless large replies are being converted. */
+  private LargeReplies.@Nullable Lease lease;
 
   /** What {@link #hold} has counted. */
   @GuardedBy("this")
@@ -97,6 +94,9 @@ public final class Exchange {
     RequestGuard.adopt(context, session.session());
     context.addEndHandler(
         any -> {
+          if (reader != null) {
+            reader.close();
+          }
           endTurn();
           holdInput(-inputBytes);
           end();
@@ -155,7 +155,7 @@ public final class Exchange {
 
   /** Makes room on the heap, by eviction if need be; false when there is none. */
   public boolean makeRoom(long bytes) {
-    return isReceivingBody && admission != null && admission.isTooLarge()
+    return isReceivingBody() && admission != null && admission.isTooLarge()
         ? Heap.hasRoomFor(bytes)
         : connection.makeRoom(bytes);
   }
@@ -169,9 +169,14 @@ public final class Exchange {
 
   /** As {@link #requireRoom}, but slow readers give way before keys do. */
   public void requireRoomForResponse(long bytes) {
-    if (!connection.makeRoomForResponse(bytes)) {
+    // Replies that have had their turn may use the heap's reserve: they may hold what was popped.
+    if (!makeRoomForResponse(bytes) && (lease == null || !Heap.hasReserveFor(bytes))) {
       throw OutputBuffer.outOfMemory();
     }
+  }
+
+  private boolean makeRoomForResponse(long bytes) {
+    return lease == null ? connection.makeRoomForResponse(bytes) : connection.makeRoom(bytes);
   }
 
   /** Whether the server has closed the client. Any thread may call it. */
@@ -257,43 +262,20 @@ public final class Exchange {
 
   /** As {@link #body}, without a copy: the body is appended to the beginning of a command. */
   public void appendBody(OutputBuffer buffer, Consumer<OutputBuffer> then) {
-    HttpServerRequest request = context.request();
-    int start = buffer.length();
-    received = buffer;
-    isReceivingBody = true;
+    BodyReader body = new BodyReader(this, context, connection.memory(), buffer, bodyMax);
+    reader = body;
     holdInput(buffer.array().length);
-    long declared = declaredLength();
     awaitProgress();
-    request.handler(
-        chunk -> {
-          try {
-            long length = (long) buffer.length() - start + chunk.length();
-            if (length > bodyMax) {
-              throw new HttpException(413, "ERR the body exceeds http-max-body-size");
-            }
-            connection.memory().delivered(chunk.length());
-            if (buffer.array().length < start + length) {
-              long capacity = capacityFor(length, declared);
-              long expected = declared == 0 ? capacity : Math.min(declared, bodyMax);
-              boolean isAdmitted = isAdmitted(buffer.array().length, expected);
-              grow(
-                  buffer,
-                  start + (isAdmitted ? capacity : Math.min(capacity, length + length / 8)));
-            }
-            buffer.add(chunk);
-            progress(chunk.length());
-          } catch (HttpException refusal) {
-            buffer.release();
-            refuseBody(request, refusal);
-          }
-        });
-    request.endHandler(
-        end -> {
-          isReceivingBody = false;
+    body.read(
+        () -> {
           connection.bodyReceived();
           arrived();
           guard(() -> then.accept(buffer));
         });
+  }
+
+  private boolean isReceivingBody() {
+    return reader != null && reader.isOpen();
   }
 
   /**
@@ -325,14 +307,14 @@ public final class Exchange {
     if (admission != null) {
       admission.awaitProgress();
     }
-    if (isReceivingBody && !hasEnded) {
+    if (isReceivingBody() && !hasEnded) {
       connection.awaitBody();
     }
   }
 
   /** It grows as in TCP's slow start, so that a stream that has to wait has little under way. */
   private int window() {
-    if (admission != null && !isReceivingBody && admission.holdsUpOthers()) {
+    if (admission != null && !isReceivingBody() && admission.holdsUpOthers()) {
       return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE; // the next message needs a new turn
     }
     return Math.clamp(
@@ -355,44 +337,13 @@ public final class Exchange {
     }
   }
 
-  /** The length of the body; 0 if that is unknown. */
-  private long declaredLength() {
-    String header = context.request().getHeader("content-length");
-    return header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
-  }
-
-  /** Aims for the declared end of a body, but is at most four times what has arrived. */
-  private long capacityFor(long length, long declared) {
-    if (declared < length) {
-      return Math.min(2 * length, bodyMax) + TRAILING_BYTES;
-    }
-    long capacity = Math.min(declared, bodyMax);
-    while (capacity > 4 * length) {
-      capacity = (capacity + 3) / 4;
-    }
-    return capacity + (length < PROGRESS_BYTES ? 0 : TRAILING_BYTES);
-  }
-
-  private void grow(OutputBuffer buffer, long capacity) {
-    holdInput(capacity - buffer.array().length);
-    requireBuffer(capacity);
-    buffer.resize(capacity);
-    holdInput(buffer.array().length - capacity);
-  }
-
-  private void requireBuffer(long length) {
+  /** As {@link #requireRoom}, for an array that may come from the pool. */
+  void requireBuffer(long length) {
     long missing = BufferPool.has(length) ? 0 : length;
     if (missing >= BufferPool.POOLED_MIN && missing < Reclaimer.LARGE_BYTES && Heap.isShort()) {
       boolean unused = makeRoom(Reclaimer.LARGE_BYTES); // many short ones would use up the reserve
     }
     requireRoom(missing);
-  }
-
-  /** Reads and discards the rest of the body; otherwise the client might not see the response. */
-  private void refuseBody(HttpServerRequest request, HttpException why) {
-    request.handler(rest -> {});
-    request.endHandler(end -> {});
-    context.fail(why.getStatusCode(), why);
   }
 
   // ---- commands
@@ -406,13 +357,25 @@ public final class Exchange {
 
   /** As above; {@code isConverted} if there has to be room for a copy of the replies. */
   public void run(OutputBuffer commands, boolean isConverted, Consumer<OutputBuffer> then) {
-    holdInput(commands == received ? 0 : commands.array().length);
+    holdInput(reader != null && reader.fills(commands) ? 0 : commands.array().length);
     isRunning = true;
     session
         .call(commands.array(), commands.length())
         .whenComplete(
             (replies, failure) ->
-                connection.execute(() -> finish(commands, replies, failure, isConverted, then)));
+                connection.execute(
+                    () -> {
+                      lease = session.takeLease();
+                      finish(commands, replies, failure, isConverted, then);
+                      takeLease().run(); // unless a large response has taken it
+                    }));
+  }
+
+  /** Returns what ends the lease, if there is one. */
+  private Runnable takeLease() {
+    LargeReplies.Lease taken = lease;
+    lease = null;
+    return taken == null ? () -> {} : taken::release;
   }
 
   private void finish(
@@ -467,6 +430,13 @@ public final class Exchange {
   }
 
   // ---- the response
+
+  /** A buffer for which a full cache makes room as it grows, up to the clients' allowance. */
+  public OutputBuffer responseBuffer(int capacity) {
+    return new OutputBuffer(
+        capacity,
+        bytes -> bytes < backend.context().budget().allowanceMax() && makeRoomForResponse(bytes));
+  }
 
   public void respond(int status, String contentType, Buffer body) {
     send(body, head(status, contentType)::end);
@@ -526,7 +496,14 @@ public final class Exchange {
     if (length > PROGRESS_BYTES) {
       memory.addOutput(length); // this may close the client, which saves Netty's copy
       if (!memory.isCutOff()) {
-        sender.apply(bytes).onComplete(any -> memory.addOutput(-length));
+        Runnable release = takeLease();
+        sender
+            .apply(bytes)
+            .onComplete(
+                any -> {
+                  memory.addOutput(-length);
+                  release.run();
+                });
       }
       return;
     }

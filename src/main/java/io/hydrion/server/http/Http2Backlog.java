@@ -1,7 +1,11 @@
 package io.hydrion.server.http;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http2.Http2Connection;
 import io.netty.handler.codec.http2.Http2ConnectionDecoder;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2FrameListenerDecorator;
@@ -10,10 +14,13 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Knows the memory of the DATA frames that Vert.x keeps for paused requests. The window bounds
- * their bytes, but each may have only one. Belongs to its event loop.
+ * Offers DATA frames to their {@link BodyReader}, and knows the memory of those that Vert.x keeps
+ * for paused requests. The window bounds their bytes, but each may have only one. Belongs to its
+ * event loop.
  */
 final class Http2Backlog extends Http2FrameListenerDecorator {
   private static final int FRAME_BYTES = 160;
@@ -27,9 +34,19 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
   private final Http2ConnectionDecoder decoder;
   private final Map<Http2Stream, Frames> byStream = new HashMap<>();
 
-  Http2Backlog(Http2ConnectionDecoder decoder) {
+  private final IntFunction<@Nullable BodyReader> readers;
+
+  /** How many bytes of DATA a stream has had. */
+  private final Http2Connection.PropertyKey offsets;
+
+  /**
+   * @param readers who reads the body of a stream, by its id
+   */
+  Http2Backlog(Http2ConnectionDecoder decoder, IntFunction<@Nullable BodyReader> readers) {
     super(decoder.frameListener());
     this.decoder = decoder;
+    this.readers = readers;
+    offsets = decoder.connection().newKey();
   }
 
   @Override
@@ -37,6 +54,12 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
       ChannelHandlerContext ctx, int streamId, ByteBuf data, int padding, boolean isLast)
       throws Http2Exception {
     int length = data.readableBytes();
+    if (divert(streamId, data)) {
+      return length
+          + (isLast
+              ? super.onDataRead(ctx, streamId, Unpooled.EMPTY_BUFFER, padding, true)
+              : padding);
+    }
     int consumed = super.onDataRead(ctx, streamId, data, padding, isLast);
     Http2Stream stream = decoder.connection().stream(streamId);
     if (stream != null && unconsumed(stream) > consumed) {
@@ -45,6 +68,18 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
       frames.bytes += length;
     }
     return consumed;
+  }
+
+  /** Passes a frame's bytes straight to their reader; false if Vert.x has to. */
+  private boolean divert(int streamId, ByteBuf data) {
+    Http2Stream stream = decoder.connection().stream(streamId);
+    if (stream == null) {
+      return false;
+    }
+    long offset = requireNonNullElse(stream.<Long>getProperty(offsets), 0L);
+    stream.setProperty(offsets, offset + data.readableBytes());
+    BodyReader body = readers.apply(streamId);
+    return body != null && body.offer(offset, data);
   }
 
   private int unconsumed(Http2Stream stream) {

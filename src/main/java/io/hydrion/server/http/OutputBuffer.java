@@ -3,11 +3,13 @@ package io.hydrion.server.http;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
+import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.Base64;
+import java.util.function.LongPredicate;
 
 /** A growable byte buffer for writing JSON and RESP. */
 public final class OutputBuffer {
@@ -19,16 +21,31 @@ public final class OutputBuffer {
   /** A multiple of three, which needs no padding. */
   private static final int BASE64_PIECE = 3 * 1024;
 
+  /** A longer array grows by half: mostly it lacks only the room for some escapes. */
+  private static final int DOUBLED_MAX = 1 << 20;
+
+  private static final LongPredicate NO_ROOM = wanted -> false;
+
+  private final LongPredicate makeRoom;
   private byte[] bytes;
   private int length;
 
   public OutputBuffer(int capacity) {
+    this(capacity, NO_ROOM);
+  }
+
+  /**
+   * @param makeRoom frees so many bytes of a full heap; false if it cannot
+   */
+  OutputBuffer(int capacity, LongPredicate makeRoom) {
     bytes = Bytes.EMPTY;
+    this.makeRoom = makeRoom;
     reserve(capacity);
   }
 
   /** Takes over an array whose first bytes have been written. */
   OutputBuffer(byte[] array, int length) {
+    makeRoom = NO_ROOM;
     bytes = array;
     this.length = length;
   }
@@ -74,13 +91,21 @@ public final class OutputBuffer {
 
   private void reserve(long more) {
     if (bytes.length - length < more) {
-      resize(Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 128)));
+      long grown =
+          bytes.length + (long) (bytes.length < DOUBLED_MAX ? bytes.length : bytes.length / 2);
+      resize(Math.max(length + more, Math.min(grown, Integer.MAX_VALUE - 128)));
     }
   }
 
   /** Moves the bytes to an array of at least this length. */
   void resize(long wanted) {
-    byte[] grown = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) wanted);
+    if (wanted > Integer.MAX_VALUE - 128) {
+      throw outOfMemory();
+    }
+    byte[] grown = BufferPool.tryTake((int) wanted);
+    if (grown == null && makeRoom.test(wanted)) {
+      grown = BufferPool.tryTake((int) wanted);
+    }
     if (grown == null) {
       throw outOfMemory();
     }
@@ -114,11 +139,11 @@ public final class OutputBuffer {
     return add(a, 0, a.length);
   }
 
-  OutputBuffer add(Buffer buffer) {
-    reserve(buffer.length());
-    buffer.getBytes(bytes, length);
-    length += buffer.length();
-    return this;
+  void add(ByteBuf chunk) {
+    int count = chunk.readableBytes();
+    reserve(count);
+    chunk.getBytes(chunk.readerIndex(), bytes, length, count);
+    length += count;
   }
 
   public OutputBuffer add(byte[] a, int off, int len) {

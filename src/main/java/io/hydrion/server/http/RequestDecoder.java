@@ -15,6 +15,8 @@ import io.vertx.core.net.HostAndPort;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP/1 decoder of Vert.x, with a limit on the number of headers. It knows the memory of the
@@ -33,6 +35,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     long bytes;
   }
 
+  private final Supplier<@Nullable BodyReader> reader;
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
 
@@ -46,11 +49,18 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   /** Netty keeps a buffer for the longest line that it has seen. */
   private long headBytesMax;
 
+  /** What has been decoded of the latest request's body. */
+  private long bodyBytes;
+
   private int undecodedBytes;
   private boolean isRemoved;
 
-  RequestDecoder(HttpServerOptions options) {
+  /**
+   * @param reader who reads the body of the request being served
+   */
+  RequestDecoder(HttpServerOptions options, Supplier<@Nullable BodyReader> reader) {
     super(options);
+    this.reader = reader;
   }
 
   long memory() {
@@ -99,8 +109,24 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
       if (out.get(i) instanceof HttpRequest request) {
         checkHost(request);
         keepVersionOfUpload(request);
+        bodyBytes = 0;
+      } else if (out.get(i) instanceof HttpContent chunk && divert(chunk)) {
+        if (chunk instanceof LastHttpContent) {
+          chunk.content().skipBytes(chunk.content().readableBytes());
+        } else {
+          out.remove(i--);
+          chunk.release();
+        }
       }
     }
+  }
+
+  /** Passes a chunk's bytes straight to their reader; false if Vert.x has to. */
+  private boolean divert(HttpContent chunk) {
+    long offset = bodyBytes;
+    bodyBytes += chunk.content().readableBytes();
+    BodyReader body = waiting.isEmpty() ? reader.get() : null;
+    return body != null && chunk.decoderResult().isSuccess() && body.offer(offset, chunk.content());
   }
 
   /** Vert.x would switch to HTTP/2 before the body has come, and curl then never sends it. */

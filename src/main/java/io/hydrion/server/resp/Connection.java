@@ -780,6 +780,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     send(new Message(bytes, () -> true, position, pending, null));
   }
 
+  @Override
+  public void whenSent(Runnable task) {
+    send(Bytes.EMPTY, () -> true, task);
+  }
+
   private void send(Message message) {
     if (session.isCutOff()) {
       return;

@@ -86,6 +86,9 @@ final class WaitingTask<T> {
     }
     long changes = request.worker().stats().dirty;
     try {
+      if (request.hasFlag(CommandFlags.DENYOOM)) {
+        request.requireHeadroom();
+      }
       finish.run(request, out, done.join());
     } catch (StoreFullException e) {
       if (e.bytes() <= SlabAllocator.SMALL_MAX || request.worker().stats().dirty != changes) {

@@ -74,7 +74,8 @@ public final class RedisRoutes implements Routes {
     exchange.run(
         command,
         replies -> {
-          OutputBuffer out = new OutputBuffer(format == Format.RESP ? 0 : replies.length() + 64);
+          OutputBuffer out =
+              exchange.responseBuffer(format == Format.RESP ? 0 : replies.length() + 64);
           JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
           if (!writer.hasNext()) {
             throw new HttpException(400, NOT_ONE_REPLY_EACH);
@@ -121,7 +122,7 @@ public final class RedisRoutes implements Routes {
       exchange.respond(200, "application/octet-stream", replies, 0, replies.length());
       return;
     }
-    OutputBuffer out = new OutputBuffer(replies.length() + 16 * count + 64);
+    OutputBuffer out = exchange.responseBuffer(replies.length() + 16 * count + 64);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
     out.add('[');
     if (writeAll(writer, out) != count) {
@@ -189,7 +190,7 @@ public final class RedisRoutes implements Routes {
 
   private static void respondToTransaction(
       Exchange exchange, boolean isBase64, @Nullable String refusal, OutputBuffer outcome) {
-    OutputBuffer out = new OutputBuffer(outcome.length() + 64);
+    OutputBuffer out = exchange.responseBuffer(outcome.length() + 64);
     JsonReplyWriter writer = new JsonReplyWriter(outcome, out, isBase64);
     if (refusal != null || writer.isError()) {
       throw new HttpException(400, refusal != null ? refusal : writer.error());

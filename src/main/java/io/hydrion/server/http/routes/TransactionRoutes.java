@@ -116,7 +116,7 @@ public final class TransactionRoutes implements Routes {
   }
 
   private static void respond(Exchange exchange, List<Operation> operations, OutputBuffer replies) {
-    OutputBuffer out = new OutputBuffer(replies.length() + 64);
+    OutputBuffer out = exchange.responseBuffer(replies.length() + 64);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
     if (writer.isError()) {
       String error = writer.error();

@@ -1,0 +1,199 @@
+package io.hydrion.server.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.internal.buffer.BufferInternal;
+import io.vertx.core.internal.http.HttpServerRequestInternal;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends the body of a request to a buffer. Vert.x copies each chunk that it sees, so the decoders
+ * {@link #offer} them here first. Belongs to the event loop of its connection.
+ */
+final class BodyReader {
+  /** Room after a body, for the rest of its command. */
+  private static final int TRAILING_BYTES = 2048;
+
+  /** A shorter body gets no such room. */
+  private static final int TRAILED_MIN = 64 * 1024;
+
+  private static final Pattern LENGTH = Pattern.compile("\\d{1,18}");
+
+  private final Exchange exchange;
+  private final RoutingContext context;
+  private final ConnectionMemory memory;
+  private final OutputBuffer buffer;
+  private final int start;
+  private final int lengthMax;
+
+  /** The length of the body; 0 if that is unknown. */
+  private final long declared;
+
+  private long length;
+  private boolean isClosed;
+
+  /**
+   * What was under way when the client had to wait. Like unsent replies it lies outside the heap,
+   * where a crowd displaces no keys.
+   */
+  private @Nullable ByteBuf parked;
+
+  BodyReader(
+      Exchange exchange,
+      RoutingContext context,
+      ConnectionMemory memory,
+      OutputBuffer buffer,
+      int lengthMax) {
+    this.exchange = exchange;
+    this.context = context;
+    this.memory = memory;
+    this.buffer = buffer;
+    this.lengthMax = lengthMax;
+    start = buffer.length();
+    String header = context.request().getHeader("content-length");
+    declared = header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
+  }
+
+  /** Reads the body, and then runs a step, unless the request has been refused. */
+  void read(Runnable then) {
+    HttpServerRequest request = context.request();
+    memory.addReader(request, this);
+    request.handler(chunk -> take(((BufferInternal) chunk).getByteBuf()));
+    request.endHandler(end -> finish(then));
+  }
+
+  /** Whether it appends to this buffer. */
+  boolean fills(OutputBuffer other) {
+    return buffer == other;
+  }
+
+  /** Whether more of the body is expected. */
+  boolean isOpen() {
+    return !isClosed;
+  }
+
+  /**
+   * Copies a chunk, unless Vert.x has yet to deliver an earlier one.
+   *
+   * @param offset where it begins in the body
+   * @return whether it has been taken
+   */
+  boolean offer(long offset, ByteBuf chunk) {
+    boolean isNext = offset == length;
+    if (isNext) {
+      ((HttpServerRequestInternal) context.request()).context().dispatch(chunk, this::take);
+    }
+    return isNext;
+  }
+
+  private void take(ByteBuf chunk) {
+    int count = chunk.readableBytes();
+    if (isClosed || count == 0) {
+      return;
+    }
+    length += count;
+    memory.delivered(count);
+    try {
+      if (length > lengthMax) {
+        throw new HttpException(413, "ERR the body exceeds http-max-body-size");
+      } else if (buffer.array().length >= start + length || tryGrow()) {
+        buffer.add(chunk);
+      } else {
+        park(chunk);
+      }
+      exchange.progress(count);
+    } catch (RuntimeException | OutOfMemoryError e) { // a body with a gap must not be stored
+      refuse(e);
+    }
+  }
+
+  private boolean tryGrow() {
+    long capacity = capacity();
+    long expected = declared == 0 ? capacity : Math.min(declared, lengthMax);
+    long held = (long) buffer.array().length + (parked == null ? 0 : parked.capacity());
+    boolean isAdmitted = exchange.isAdmitted(held, expected);
+    if (isAdmitted) {
+      grow(start + capacity);
+    }
+    return isAdmitted;
+  }
+
+  /** Aims for the declared end of the body, but is at most four times what has arrived. */
+  private long capacity() {
+    if (declared < length) {
+      return Math.min(2 * length, lengthMax) + TRAILING_BYTES;
+    }
+    long capacity = Math.min(declared, lengthMax);
+    while (capacity > 4 * length) {
+      capacity = (capacity + 3) / 4;
+    }
+    return capacity + (length < TRAILED_MIN ? 0 : TRAILING_BYTES);
+  }
+
+  private void grow(long capacity) {
+    exchange.holdInput(capacity - buffer.array().length);
+    exchange.requireBuffer(capacity);
+    buffer.resize(capacity);
+    if (parked != null) {
+      buffer.add(parked);
+      releaseParked();
+    }
+    exchange.holdInput(buffer.array().length - capacity);
+  }
+
+  private void park(ByteBuf chunk) {
+    ByteBuf target = parked != null ? parked : ByteBufAllocator.DEFAULT.directBuffer(0);
+    parked = target;
+    int before = target.capacity();
+    int needed = target.writerIndex() + chunk.readableBytes();
+    if (needed > before) {
+      target.capacity(Math.max(needed, before + before / 8));
+    }
+    target.writeBytes(chunk, chunk.readerIndex(), chunk.readableBytes());
+    exchange.holdInput(target.capacity() - before);
+  }
+
+  private void releaseParked() {
+    ByteBuf released = parked;
+    if (released != null) {
+      parked = null;
+      int capacity = released.capacity();
+      released.release();
+      exchange.holdInput(-capacity);
+    }
+  }
+
+  private void finish(Runnable then) {
+    try {
+      if (parked != null) {
+        grow(start + length + TRAILING_BYTES);
+      }
+    } catch (HttpException refusal) {
+      refuse(refusal);
+    }
+    if (!isClosed) {
+      close();
+      then.run();
+    }
+  }
+
+  /**
+   * The rest of the body is read and discarded; otherwise the client might not see the response.
+   */
+  private void refuse(Throwable why) {
+    close();
+    buffer.release();
+    context.fail(why instanceof OutOfMemoryError ? OutputBuffer.outOfMemory() : why);
+  }
+
+  /** Ignores whatever else arrives. */
+  void close() {
+    isClosed = true;
+    memory.removeReader(context.request(), this);
+    releaseParked();
+  }
+}

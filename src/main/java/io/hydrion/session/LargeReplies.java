@@ -1,0 +1,148 @@
+package io.hydrion.session;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.time.Clock;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
+
+/**
+ * Backpressure for large replies that are made whole before they are sent. While many are under way
+ * the next ones wait, so that clients which read promptly are not closed for their memory. Nobody
+ * waits for slow readers: {@link ClientMemory} bounds those. Thread-safe.
+ */
+public final class LargeReplies {
+  /** A reader is slow if its reply takes longer than this, and a second per megabyte under way. */
+  static final long LEASE_MILLIS = 2000;
+
+  private static final long LEASE_MILLIS_MAX = 10_000;
+  private static final long BYTES_PER_MILLI = 1000;
+
+  private final LongSupplier bytesMax;
+  private final Clock clock;
+
+  @GuardedBy("this")
+  private final Set<Lease> leases = new HashSet<>();
+
+  @GuardedBy("this")
+  private final Queue<Runnable> waiters = new ArrayDeque<>();
+
+  @GuardedBy("this")
+  private long leasedBytes;
+
+  /** Until then nobody waits, since a lease has expired while there was no room. */
+  @GuardedBy("this")
+  private long openUntilMillis = Long.MIN_VALUE;
+
+  /** Then all waiters ask again in any case, so that those who have gone are forgotten. */
+  @GuardedBy("this")
+  private long nextSweepMillis = Long.MIN_VALUE;
+
+  /** Counts one reply as under way. */
+  public final class Lease {
+    private final long bytes;
+    private final long expiresAtMillis;
+
+    private Lease(long bytes, long expiresAtMillis) {
+      this.expiresAtMillis = expiresAtMillis;
+      this.bytes = bytes;
+    }
+
+    /** The reply has been sent or dropped. Further calls do nothing. */
+    public void release() {
+      Runnable next;
+      synchronized (LargeReplies.this) {
+        if (!leases.remove(this)) {
+          return;
+        }
+        leasedBytes -= bytes;
+        next = isBusy() ? null : waiters.poll();
+      }
+      if (next != null) {
+        wake(next);
+      }
+    }
+  }
+
+  /**
+   * @param bytesMax how much may be under way before others wait
+   */
+  LargeReplies(LongSupplier bytesMax, Clock clock) {
+    this.bytesMax = bytesMax;
+    this.clock = clock;
+  }
+
+  /** Counts a reply of this many bytes, whether it has asked first or not. */
+  public synchronized Lease lease(long bytes) {
+    leasedBytes += bytes;
+    long millis = Math.min(LEASE_MILLIS + leasedBytes / BYTES_PER_MILLI, LEASE_MILLIS_MAX);
+    Lease lease = new Lease(bytes, clock.monotonicMillis() + millis);
+    leases.add(lease);
+    return lease;
+  }
+
+  /**
+   * Whether the next reply has to wait.
+   *
+   * @param retry in that case runs once, on any thread, when it is worth asking again; must not
+   *     block
+   */
+  public synchronized boolean defers(Runnable retry) {
+    return isBusy() && waiters.add(retry);
+  }
+
+  /** Whether a lease has expired lately, so that nobody waits. */
+  public synchronized boolean hasSlowReaders() {
+    return clock.monotonicMillis() < openUntilMillis;
+  }
+
+  /** How much is under way to readers that are not known to be slow. */
+  synchronized long promptBytes() {
+    return hasSlowReaders() ? 0 : leasedBytes;
+  }
+
+  /** How many wait. */
+  public synchronized int waiting() {
+    return waiters.size();
+  }
+
+  @GuardedBy("this")
+  private boolean isBusy() {
+    return leasedBytes > bytesMax.getAsLong() && !hasSlowReaders();
+  }
+
+  /** Expires leases, and wakes the waiters that no release has. To be called often. */
+  public void tick() {
+    takeDue().forEach(LargeReplies::wake);
+  }
+
+  private synchronized List<Runnable> takeDue() {
+    long now = clock.monotonicMillis();
+    long before = leasedBytes;
+    if (leases.removeIf(lease -> lease.expiresAtMillis <= now)) {
+      leasedBytes = leases.stream().mapToLong(lease -> lease.bytes).sum();
+      if (before > bytesMax.getAsLong()) {
+        openUntilMillis = now + LEASE_MILLIS;
+      }
+    }
+    if (isBusy() && now < nextSweepMillis) {
+      return List.of();
+    }
+    nextSweepMillis = now + LEASE_MILLIS;
+    List<Runnable> due = List.copyOf(waiters);
+    waiters.clear();
+    return due;
+  }
+
+  private static void wake(Runnable waiter) {
+    try {
+      waiter.run();
+    } catch (RejectedExecutionException e) {
+      // Its thread has shut down with the server.
+    }
+  }
+}

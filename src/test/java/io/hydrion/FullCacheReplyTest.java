@@ -1,0 +1,210 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.testing.RealRedis;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
+import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/**
+ * Blocked clients, scripts and HTTP collect their replies on the heap. Where that is full, a cache
+ * makes room for them, and any other server refuses the command before it changes anything.
+ */
+class FullCacheReplyTest extends FullCacheFixture {
+  private static final int VALUE_MB = 22;
+  private static final String CACHE = "--maxmemory 100% --maxmemory-policy volatile-lru ";
+  private static final String STREAM = "XGROUP CREATE a g 0 MKSTREAM; XADD a * f @";
+
+  /** A command that returns the large value which has been stored in the key a. */
+  private record Case(String store, String take) {}
+
+  private static final List<Case> BLOCKING =
+      List.of(
+          new Case("RPUSH a @", "BLPOP b 0"),
+          new Case("RPUSH a @", "BLMOVE b c LEFT LEFT 0"),
+          new Case("ZADD a 1 @", "BZPOPMIN b 0"),
+          new Case(STREAM, "XREAD BLOCK 0 STREAMS b 0"));
+
+  private static final List<Case> TAKING =
+      List.of(
+          new Case("SET a @", "GETDEL a"),
+          new Case("RPUSH a @", "LMOVE a b LEFT LEFT"),
+          new Case("HSET a f @", "HGETDEL a FIELDS 1 f"),
+          new Case("HSET a f @", "HGETEX a PXAT 1 FIELDS 1 f"),
+          new Case("SADD a @", "SPOP a"),
+          new Case(STREAM, "XREADGROUP GROUP g c NOACK STREAMS a >"));
+
+  private int httpPort;
+
+  @Test
+  void blockedClient_getsItsElement() throws Exception {
+    start(true, CACHE + LOGGED);
+    assertReplies(BLOCKING, this::afterBlocking);
+
+    String digest = digest();
+    restart(LOGGED);
+    assertThat(digest()).as("the evictions have been logged").isEqualTo(digest);
+  }
+
+  @Test
+  void script_getsAndStoresLargeValues() throws IOException {
+    start(true, CACHE);
+    assertReplies(TAKING, this::inScript);
+
+    fill();
+    run("EVAL redis.call('set',KEYS[1],ARGV[1]) 1 a @", VALUE_MB);
+    assertThat(client.strlen("a")).isEqualTo(VALUE_MB * MB);
+  }
+
+  @Test
+  void httpClient_getsLargeValues() throws IOException {
+    startWithHttp();
+    assertReplies(TAKING, this::overHttp);
+    assertReplies(List.of(new Case("SET a @", "GET a")), this::overHttp);
+
+    client.set("a", "a \"quoted\" word. ".repeat(MB));
+    fill();
+    assertThat(overHttp("GET a") / MB).isEqualTo(19);
+  }
+
+  @Test
+  void withoutEviction_aRefusedCommandChangesNothing() throws IOException {
+    startWithHttp();
+    for (Case each : TAKING) {
+      prepare(each);
+      client.configSet("maxmemory-policy", "noeviction");
+      Object before = call("DEBUG DIGEST-VALUE a b");
+      assertThat(overHttp(each.take)).as(each.take).isLessThan(MB);
+      assertThat(call("DEBUG DIGEST-VALUE a b"))
+          .as(each.take)
+          .usingRecursiveComparison()
+          .isEqualTo(before);
+      client.configSet("maxmemory-policy", "volatile-lru");
+    }
+  }
+
+  @Test
+  void manyBlockedGroups_allGetALargeEntry() throws IOException {
+    start(true, CACHE.strip());
+    for (int megabytes : new int[] {1, 8}) {
+      int groups = 96 / megabytes;
+      client.del("a");
+      IntStream.range(0, groups).forEach(i -> call("XGROUP CREATE a " + i + " 0 MKSTREAM"));
+      fill();
+      List<CompletableFuture<Long>> replies =
+          atOnce(groups, i -> overResp("XREADGROUP GROUP " + i + " c BLOCK 0 STREAMS a >"));
+      await().atMost(TIMEOUT).until(() -> info("blocked_clients") == groups);
+
+      run("XADD a * f @", megabytes);
+
+      assertThat(replies).map(reply -> reply.join() / MB).containsOnly((long) megabytes);
+    }
+  }
+
+  @Test
+  void manyHttpClients_allGetTheirElements() throws IOException {
+    startWithHttp();
+    int clients = 24;
+    IntStream.range(0, clients).forEach(i -> run("RPUSH a @", 3));
+    fill();
+    assertThat(overHttp("LINDEX a 0") / MB).isEqualTo(3);
+
+    assertThat(atOnce(clients, i -> overHttp("LPOP a")))
+        .map(reply -> reply.join() / MB)
+        .containsOnly(3L);
+  }
+
+  private static List<CompletableFuture<Long>> atOnce(int count, IntFunction<Long> each) {
+    return IntStream.range(0, count)
+        .mapToObj(
+            i -> CompletableFuture.supplyAsync(() -> each.apply(i), Thread::startVirtualThread))
+        .toList();
+  }
+
+  private void startWithHttp() throws IOException {
+    httpPort = RealRedis.freePort();
+    start(true, CACHE + "--enable-debug-command yes --http-port " + httpPort);
+    await()
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(directory.resolve("out")).content().contains("HTTP port"));
+  }
+
+  private void assertReplies(List<Case> cases, ToLongFunction<String> replyBytes) {
+    for (Case each : cases) {
+      prepare(each);
+      assertThat(replyBytes.applyAsLong(each.take) / MB).as(each.take).isEqualTo(VALUE_MB);
+      if (each.take.contains("LMOVE")) {
+        assertThat(client.llen("a") + client.llen("b") + client.llen("c")).isOne();
+      }
+    }
+  }
+
+  private void prepare(Case each) {
+    client.del("a", "b", "c");
+    run(each.store, VALUE_MB);
+    fill();
+  }
+
+  private long afterBlocking(String command) {
+    CompletableFuture<Long> reply = atOnce(1, i -> overResp(command)).getFirst();
+    await().atMost(TIMEOUT).until(() -> info("blocked_clients") == 1);
+    client.rename("a", "b");
+    return reply.join();
+  }
+
+  private long overResp(String command) {
+    List<String> words = words(command);
+    try (Jedis other = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {
+      return bytesOf(
+          other.sendCommand(
+              () -> Bytes.of(words.getFirst()), words.stream().skip(1).toArray(String[]::new)));
+    }
+  }
+
+  /** The loop makes the script run on a thread of its own. */
+  private long inScript(String command) {
+    String script = "while true do return redis.call(unpack(ARGV)) end";
+    try {
+      return bytesOf(client.eval(script, List.of("a", "b"), words(command)));
+    } catch (JedisDataException e) {
+      throw new AssertionError(command, e);
+    }
+  }
+
+  private long overHttp(String command) {
+    String path = command.replace(' ', '/').replace(">", "%3E");
+    HttpRequest request =
+        HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + httpPort + "/" + path))
+            .POST(BodyPublishers.noBody())
+            .build();
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      String body = http.sendAsync(request, BodyHandlers.ofString()).join().body();
+      if (body.length() < MB) {
+        assertThat(body).as(command).contains("OOM");
+      }
+      return body.length();
+    }
+  }
+
+  private static long bytesOf(Object reply) {
+    return switch (reply) {
+      case byte[] bytes -> bytes.length;
+      case List<?> parts -> parts.stream().mapToLong(FullCacheReplyTest::bytesOf).sum();
+      default -> reply.toString().length();
+    };
+  }
+}
