@@ -82,6 +82,20 @@ class FullCacheReplyTest extends FullCacheFixture {
   }
 
   @Test
+  void popsOfManyElements_getRoomForAll() throws IOException {
+    startWithHttp();
+    for (int i = 0; i < 200; i++) {
+      client.rpush(Bytes.of("l"), Bytes.of("x".repeat(100_000)));
+      client.zadd("z", i, i + "x".repeat(100_000));
+      client.sadd("s", i + "x".repeat(100_000));
+    }
+    for (String pop : List.of("RPOP l 200", "ZPOPMAX z 200", "SPOP s 200")) {
+      fill();
+      assertThat(overHttp(pop) / 100_000).as(pop).isEqualTo(200);
+    }
+  }
+
+  @Test
   void withoutEviction_aRefusedCommandChangesNothing() throws IOException {
     startWithHttp();
     for (Case each : TAKING) {

@@ -1,11 +1,11 @@
 package io.hydrion.execution;
 
+import io.hydrion.memory.LargeReplies;
 import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.LargeReplies;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
@@ -15,6 +15,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.util.Scheduler;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
@@ -50,6 +51,9 @@ public final class Blocking {
 
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
+
+  /** Ready keys whose waiters are yet to be served. These must not time out meanwhile. */
+  private final Set<DatabaseKey> deferred = ConcurrentHashMap.newKeySet();
 
   /** Belongs to the timers' thread, which creates it for the first retry. */
   private @Nullable Worker retrying;
@@ -148,6 +152,8 @@ public final class Blocking {
       for (BlockedClient waiter : waiters.timed()) {
         if (waiter.deadlineMillis > now) {
           break;
+        } else if (!deferred.isEmpty() && waiter.keys.stream().anyMatch(deferred::contains)) {
+          continue;
         }
         waiters.timed().remove(waiter);
         end(waiter, waiter.timeoutReply);
@@ -270,6 +276,9 @@ public final class Blocking {
 
   /** Runs the commands that wait for a key, oldest first, until the key is used up. */
   void serve(Worker worker, DatabaseKey key) {
+    if (!deferred.isEmpty()) {
+      deferred.remove(key);
+    }
     byte[] bytes = key.key().bytes();
     Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
@@ -291,7 +300,7 @@ public final class Blocking {
             > LARGE_REPLY_BYTES) { // one entry of a stream may go to a thousand readers
           LargeReplies replies = context.clientMemory().replies();
           waiter.session.output().whenSent(replies.lease(reply.length)::release);
-          if (waiter != waiting.getLast() && replies.defers(() -> serveWhenThereIsRoom(key))) {
+          if (waiter != waiting.getLast() && defers(key, context.clock().monotonicMillis())) {
             return;
           }
         }
@@ -301,8 +310,19 @@ public final class Blocking {
     }
   }
 
-  private void serveWhenThereIsRoom(DatabaseKey key) {
-    if (!context.clientMemory().replies().defers(() -> serveWhenThereIsRoom(key))) {
+  /** Whether the other waiters of a key are served later, when large replies have been sent. */
+  private boolean defers(DatabaseKey key, long sinceMillis) {
+    deferred.add(key); // first: it may be served, and removed, at once
+    boolean waits =
+        context.clientMemory().replies().defers(sinceMillis, () -> retry(key, sinceMillis));
+    if (!waits) {
+      deferred.remove(key);
+    }
+    return waits;
+  }
+
+  private void retry(DatabaseKey key, long sinceMillis) {
+    if (!context.clientMemory().replies().defers(sinceMillis, () -> retry(key, sinceMillis))) {
       tryAgainAt(key, context.clock().millis());
     }
   }

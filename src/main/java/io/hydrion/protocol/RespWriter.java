@@ -162,6 +162,11 @@ public final class RespWriter {
     boolean unused = ensure(bytes);
   }
 
+  /** How many bytes a bulk string of this length takes. */
+  public static long bulkBytes(int length) {
+    return 5L + Bytes.decimalLength(length) + length;
+  }
+
   /** Whether whole replies stay on the heap, so that a large one may find no room. */
   public boolean collects() {
     return !muted && (sink == null || sink.collects());

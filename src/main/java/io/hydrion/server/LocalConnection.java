@@ -4,6 +4,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.LargeReplies;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
@@ -13,7 +14,6 @@ import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClientOutput;
-import io.hydrion.session.LargeReplies;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -80,7 +80,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private volatile int repliesBytes;
 
   private volatile LargeReplies.@Nullable Lease lease;
-  private volatile boolean hasLackedRoom;
+  private boolean hasLackedRoom;
+  private boolean awaitsRoom;
   private volatile int servedBytes;
   private volatile long heldBytes;
   private volatile boolean exceedsLimit;
@@ -107,6 +108,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     /** Which of the replies wait for replicas; null: none. */
     @Nullable PendingReplies pendingReplies;
+
+    /** When it first asked for room for a large reply. */
+    long askedAtMillis = Long.MAX_VALUE;
 
     Call(byte[] request, int length) {
       this.length = length;
@@ -209,6 +213,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Runs the commands of a call; false when they have to wait, or their turn is over. */
   private boolean run(Call call) {
+    awaitsRoom = false;
+    hasLackedRoom = false;
     RespWriter out = worker.out();
     out.clear();
     out.setSink(repliesMax == 0 ? null : new Sink(call));
@@ -262,6 +268,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       boolean removes = isFirst && worker.request().command().has(CommandFlags.WRITE);
       if (needed > repliesMax) {
         if (removes) {
+          exceedsLimit = true;
+          session.cutOff();
           throw ReplyTooLargeException.refusal();
         }
         return;
@@ -270,7 +278,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       if (lease == null) {
         boolean mayWait =
             removes || (isFirst && worker.request().command().has(CommandFlags.READONLY));
-        if (mayWait && clients.replies().defers(LocalConnection.this::resume)) {
+        call.askedAtMillis =
+            Math.min(call.askedAtMillis, backend.context().clock().monotonicMillis());
+        if (mayWait && clients.replies().defers(call.askedAtMillis, LocalConnection.this::resume)) {
+          awaitsRoom = true;
           session.setHalt(Session.Halt.POSTPONED);
           throw new ReplyTooLargeException(1); // so it is repeated
         }
@@ -302,6 +313,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       repliesBytes = (int) bytes;
       backend.context().clientMemory().update(session);
     }
+  }
+
+  /** Whether its command waits only for memory or the disk, and so will run soon. */
+  public boolean awaitsServer() {
+    return awaitsRoom || session.awaitsDisk();
   }
 
   /** Hands over what counts the last call's replies as under way; null unless they are large. */

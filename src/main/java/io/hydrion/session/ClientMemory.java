@@ -7,6 +7,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.LargeReplies;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.time.Clock;

@@ -79,7 +79,7 @@ public interface ClientOutput {
     sent.run();
   }
 
-  /** Runs a task when what has been sent so far has left; perhaps never, if that is dropped. */
+  /** Runs a task when what has been sent so far has left, or has failed to. */
   default void whenSent(Runnable task) {
     execute(task);
   }

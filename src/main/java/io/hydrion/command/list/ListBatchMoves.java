@@ -176,11 +176,10 @@ public final class ListBatchMoves {
   /** Copies the elements to move, in their final order. */
   private List<byte[]> elements(ListValue from, int n) {
     long first = fromFront ? 0 : from.size() - n;
-    long[] bytes = {(long) n * BYTES_AN_ELEMENT};
     from.seek(first);
-    from.visit(n, (a, at, len) -> bytes[0] += 2L * len);
-    out.expect(bytes[0] / 2);
-    MemoryCheck.forBytes(bytes[0]);
+    long bytes = ListCommands.replyBytes(from, n);
+    out.expect(bytes);
+    MemoryCheck.forBytes((long) n * BYTES_AN_ELEMENT + 2 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
     if (isReversed) {

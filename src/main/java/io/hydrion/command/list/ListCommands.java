@@ -211,11 +211,22 @@ public final class ListCommands {
     if (n == 0) {
       return;
     }
+    if (out.collects()) {
+      list.seek(front ? 0 : list.size() - n);
+      out.expect(replyBytes(list, n));
+    }
     list.end(front);
     out.failOnOverflow();
     reply(out, list, n, front);
     list.trim(n, front);
     request.db().changedElements(entry, list, front ? "lpop" : "rpop", n);
+  }
+
+  /** How much of a reply this many elements take, starting at the current one. */
+  static long replyBytes(ListValue list, long n) {
+    long[] bytes = {0};
+    list.visit(n, (a, at, len) -> bytes[0] += RespWriter.bulkBytes(len));
+    return bytes[0];
   }
 
   /** Replies with this many elements, starting at the current one. */

@@ -189,6 +189,9 @@ public final class SetCommands {
     out.integer(1);
   }
 
+  /** The memory of shorter members says little about their length. */
+  private static final int ESTIMATED_MIN = 256;
+
   /** How many members one SREM removes in the log and on replicas. */
   private static final int REMOVED_MAX = 1024;
 
@@ -236,8 +239,9 @@ public final class SetCommands {
   private static void popSome(
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long size = set.size();
-    if (count > 1 && count < size && out.collects()) { // by the average: they are yet to be drawn
-      out.expect(request.db().partition(entry).bytesOf(entry) / size * count);
+    if (count > 1 && size > 1 && out.collects()) { // by the average: they are yet to be drawn
+      long each = request.db().partition(entry).bytesOf(entry) / size;
+      out.expect(each < ESTIMATED_MIN ? 0 : each * Math.min(count, size));
     }
     if (count == 0 || size == 0) {
       out.set(0);

@@ -1,5 +1,7 @@
 package io.hydrion.command.stream;
 
+import static io.hydrion.protocol.RespWriter.bulkBytes;
+
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -52,7 +54,7 @@ final class ReadLimits {
 
   /** Counts the bytes before a stream's entries. */
   void begin(int keyLength) {
-    bytes += (isResp3 ? 0 : 4) + bulk(keyLength);
+    bytes += (isResp3 ? 0 : 4) + bulkBytes(keyLength);
   }
 
   /** Counts the bytes for the number of entries in a stream. */
@@ -84,14 +86,10 @@ final class ReadLimits {
   /** The length of the entry that a cursor is at, in a reply. */
   static long replyBytes(StreamCursor at) {
     int idLength = Bytes.unsignedLength(at.ms()) + 1 + Bytes.unsignedLength(at.seq());
-    long sum = 4 + bulk(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());
+    long sum = 4 + bulkBytes(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());
     while (at.nextField()) {
-      sum += bulk(at.fieldLength()) + bulk(at.valueLength());
+      sum += bulkBytes(at.fieldLength()) + bulkBytes(at.valueLength());
     }
     return sum;
-  }
-
-  private static long bulk(int length) {
-    return 5L + Bytes.decimalLength(length) + length;
   }
 }

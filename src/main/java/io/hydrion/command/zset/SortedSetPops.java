@@ -223,6 +223,14 @@ public final class SortedSetPops {
       boolean inPairs,
       RespWriter out) {
     long size = set.size();
+    if (count > 1 && out.collects()) {
+      set.seek(isMax ? size - count : 0);
+      long bytes = 0;
+      for (long i = 0; i == 0 || (i < count && set.next()); i++) {
+        bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(1); // a short score
+      }
+      out.expect(bytes);
+    }
     set.seek(isMax ? size - 1 : 0);
     long left = count;
     out.failOnOverflow();

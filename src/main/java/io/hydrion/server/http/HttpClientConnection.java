@@ -214,9 +214,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
     Session.Halt halt =
-        current == null || current.session().awaitsDisk()
-            ? Session.Halt.NONE
-            : current.session().halt();
+        current == null || current.awaitsServer() ? Session.Halt.NONE : current.session().halt();
     if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
       ctx.close();
     } else if (isIdle && begun == begunBefore) {

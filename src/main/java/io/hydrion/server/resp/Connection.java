@@ -782,7 +782,16 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void whenSent(Runnable task) {
-    send(Bytes.EMPTY, () -> true, task);
+    execute(
+        () -> {
+          if (!channel.isActive() || session.isCutOff()) {
+            task.run();
+            return;
+          }
+          writeMessages();
+          write(Unpooled.EMPTY_BUFFER, channel.newPromise().addListener(any -> task.run()));
+          flush();
+        });
   }
 
   private void send(Message message) {

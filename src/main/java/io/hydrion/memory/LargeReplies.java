@@ -1,4 +1,4 @@
-package io.hydrion.session;
+package io.hydrion.memory;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.time.Clock;
@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 /**
  * Backpressure for large replies that are made whole before they are sent. While many are under way
  * the next ones wait, so that clients which read promptly are not closed for their memory. Nobody
- * waits for slow readers: {@link ClientMemory} bounds those. Thread-safe.
+ * waits for slow readers: the clients' allowance bounds those. Thread-safe.
  */
 public final class LargeReplies {
   /** A reader is slow if its reply takes longer than this, and a second per megabyte under way. */
@@ -71,7 +71,7 @@ public final class LargeReplies {
   /**
    * @param bytesMax how much may be under way before others wait
    */
-  LargeReplies(LongSupplier bytesMax, Clock clock) {
+  public LargeReplies(LongSupplier bytesMax, Clock clock) {
     this.bytesMax = bytesMax;
     this.clock = clock;
   }
@@ -88,11 +88,14 @@ public final class LargeReplies {
   /**
    * Whether the next reply has to wait.
    *
+   * @param sinceMillis when it first asked, by the monotonic clock; after ten seconds it goes on
    * @param retry in that case runs once, on any thread, when it is worth asking again; must not
    *     block
    */
-  public synchronized boolean defers(Runnable retry) {
-    return isBusy() && waiters.add(retry);
+  public synchronized boolean defers(long sinceMillis, Runnable retry) {
+    return isBusy()
+        && clock.monotonicMillis() - sinceMillis < LEASE_MILLIS_MAX
+        && waiters.add(retry);
   }
 
   /** Whether a lease has expired lately, so that nobody waits. */
@@ -101,7 +104,7 @@ public final class LargeReplies {
   }
 
   /** How much is under way to readers that are not known to be slow. */
-  synchronized long promptBytes() {
+  public synchronized long promptBytes() {
     return hasSlowReaders() ? 0 : leasedBytes;
   }
 

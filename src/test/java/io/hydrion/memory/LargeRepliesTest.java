@@ -1,4 +1,4 @@
-package io.hydrion.session;
+package io.hydrion.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,7 +13,7 @@ class LargeRepliesTest {
   private final List<String> woken = new ArrayList<>();
 
   private boolean defers(String name) {
-    return replies.defers(() -> woken.add(name));
+    return replies.defers(clock.monotonicMillis(), () -> woken.add(name));
   }
 
   private void pass(long millis) {
@@ -53,6 +53,16 @@ class LargeRepliesTest {
     slow.release();
     pass(LargeReplies.LEASE_MILLIS - 1);
     assertThat(defers("c")).isTrue();
+  }
+
+  @Test
+  void whoHasLostItsPlaceForTenSeconds_goesOn() {
+    long since = clock.monotonicMillis();
+    pass(10_000);
+    LargeReplies.Lease unused = replies.lease(200);
+
+    assertThat(replies.defers(since + 1, () -> {})).isTrue();
+    assertThat(replies.defers(since, () -> {})).isFalse();
   }
 
   @Test
