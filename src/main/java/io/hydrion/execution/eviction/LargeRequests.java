@@ -14,6 +14,9 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +46,7 @@ public final class LargeRequests {
   /** A client is overdue when it has waited through turns that ran out for so long in all. */
   static final long OVERDUE_MILLIS = 2 * PATIENCE_MILLIS;
 
+  private static final long EXTENDED_MILLIS_MAX = 10_000;
   private static final long WARNING_MILLIS = 60_000;
 
   /** A RESP connection, or one request over HTTP. Any thread calls its methods; none may block. */
@@ -74,6 +78,15 @@ public final class LargeRequests {
   private final ClientMemory clients;
   private final ServerFlags flags;
   private final Clock clock;
+  private final AtomicInteger reclaiming = new AtomicInteger();
+  private final AtomicBoolean hasReclaimed = new AtomicBoolean();
+
+  @GuardedBy("this")
+  private long lastTickMillis = Long.MIN_VALUE;
+
+  /** For how long the current turn has stood still. */
+  @GuardedBy("this")
+  private long extendedMillis;
 
   @GuardedBy("this")
   private final FairQueue<Sender> queue = new FairQueue<>();
@@ -161,6 +174,19 @@ public final class LargeRequests {
     }
   }
 
+  /**
+   * Runs a step that makes room. An event loop reads nothing meanwhile, so the turn stands still.
+   */
+  boolean whileReclaiming(BooleanSupplier step) {
+    reclaiming.incrementAndGet();
+    try {
+      return step.getAsBoolean();
+    } finally {
+      hasReclaimed.set(true);
+      reclaiming.decrementAndGet();
+    }
+  }
+
   /** How many clients are not read from until there is memory for their requests. */
   public synchronized int waiting() {
     return waiters.size();
@@ -168,6 +194,12 @@ public final class LargeRequests {
 
   /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
   synchronized void tick() {
+    long now = clock.monotonicMillis();
+    long reclaimMillis =
+        hasReclaimed.getAndSet(false) || reclaiming.get() > 0
+            ? now - Math.max(lastTickMillis, turnBeganMillis)
+            : 0;
+    lastTickMillis = now;
     Sender sender = current;
     if (sender == null) {
       return;
@@ -179,7 +211,11 @@ public final class LargeRequests {
         resume(waiter.sender, false);
       }
     }
-    long now = clock.monotonicMillis();
+    if (reclaimMillis > 0 && extendedMillis < EXTENDED_MILLIS_MAX) {
+      extendedMillis += reclaimMillis;
+      turnBeganMillis += reclaimMillis;
+      return;
+    }
     long turnMillis = turnBytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS;
     Session session = sender.session();
     if (session.halt() == Session.Halt.POSTPONED
@@ -243,6 +279,7 @@ public final class LargeRequests {
     current = sender;
     turnBeganMillis = clock.monotonicMillis();
     turnBytes = bytes;
+    extendedMillis = 0;
   }
 
   @GuardedBy("this")

@@ -352,11 +352,14 @@ public final class Reclaimer implements DirectReclaim {
     if (others > context.clientMemory().bound()) {
       return false;
     }
-    HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
-    long kept = Math.max(budget.charged(), slabs.reservedBytes() + slabs.objectBytes());
-    return kept + bytes < budget.limit() / 3 * 2
-        ? Heap.hasRoomFor(bytes)
-        : makeRoom(worker, request, 0, bytes);
+    return largeRequests.whileReclaiming(
+        () -> {
+          HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
+          long kept = Math.max(budget.charged(), slabs.reservedBytes() + slabs.objectBytes());
+          return kept + bytes < budget.limit() / 3 * 2
+              ? Heap.hasRoomFor(bytes)
+              : makeRoom(worker, request, 0, bytes);
+        });
   }
 
   /**
@@ -401,12 +404,14 @@ public final class Reclaimer implements DirectReclaim {
     }
     worker.locks().release();
     OwnKeys own = new OwnKeys(request);
-    return reclaim(
-        worker,
-        own,
-        spanBytes,
-        arrayBytes,
-        owed -> eviction.evictBytes(worker, owed, own.hashes()));
+    return largeRequests.whileReclaiming(
+        () ->
+            reclaim(
+                worker,
+                own,
+                spanBytes,
+                arrayBytes,
+                owed -> eviction.evictBytes(worker, owed, own.hashes())));
   }
 
   /**

@@ -98,6 +98,17 @@ class LargeRequestsTest {
   }
 
   @Test
+  void whileTheServerMakesRoom_aTurnLastsUpToTenSecondsLonger() {
+    contend();
+    for (int i = 0; i < 12; i++) {
+      assertThat(resumed).isEmpty();
+      boolean unused = requests.whileReclaiming(() -> true);
+      pass(1000);
+    }
+    assertThat(resumed).containsExactly(second);
+  }
+
+  @Test
   void requestsThatFit_doNotWait() {
     assertThat(List.of(first, second, third)).allMatch(this::admits);
   }
