@@ -78,6 +78,9 @@ public final class LargeReplies {
 
   /** Counts a reply of this many bytes, whether it has asked first or not. */
   public synchronized Lease lease(long bytes) {
+    if (hasSlowReaders() && leasedBytes > bytesMax.getAsLong()) { // a crowd is still coming
+      openUntilMillis = clock.monotonicMillis() + LEASE_MILLIS;
+    }
     leasedBytes += bytes;
     long millis = Math.min(LEASE_MILLIS + leasedBytes / BYTES_PER_MILLI, LEASE_MILLIS_MAX);
     Lease lease = new Lease(bytes, clock.monotonicMillis() + millis);
@@ -93,9 +96,11 @@ public final class LargeReplies {
    *     block
    */
   public synchronized boolean defers(long sinceMillis, Runnable retry) {
-    return isBusy()
-        && clock.monotonicMillis() - sinceMillis < LEASE_MILLIS_MAX
-        && waiters.add(retry);
+    long now = clock.monotonicMillis();
+    if (isBusy() && now - sinceMillis >= LEASE_MILLIS_MAX) {
+      openUntilMillis = now + LEASE_MILLIS;
+    }
+    return isBusy() && waiters.add(retry);
   }
 
   /** Whether a lease has expired lately, so that nobody waits. */
@@ -105,7 +110,8 @@ public final class LargeReplies {
 
   /** How much is under way to readers that are not known to be slow. */
   public synchronized long promptBytes() {
-    return hasSlowReaders() ? 0 : leasedBytes;
+    long largest = leases.stream().mapToLong(lease -> lease.bytes).max().orElse(0);
+    return hasSlowReaders() ? 0 : Math.min(leasedBytes, bytesMax.getAsLong() + largest);
   }
 
   /** How many wait. */

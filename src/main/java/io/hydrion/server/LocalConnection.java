@@ -297,7 +297,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         }
         hasLackedRoom = true;
         // No key is evicted for slow readers.
-        throw clients.replies().hasSlowReaders() && clients.closeSlowReaders()
+        throw (!removes || clients.replies().hasSlowReaders()) && clients.closeSlowReaders()
             ? ReplyTooLargeException.refusal()
             : new ReplyTooLargeException(grown + converted);
       }
