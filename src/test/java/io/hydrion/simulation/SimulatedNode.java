@@ -1,5 +1,8 @@
 package io.hydrion.simulation;
 
+import java.util.zip.CRC32C;
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 
@@ -27,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * The {@link Server} on one host, through all its restarts, and the writes of which it has copies.
  */
 final class SimulatedNode {
+  private static final Pattern BATCH_MARK =
+      Pattern.compile("CRC(?<sum>[0-9a-f]{8})(?<length>[0-9a-f]{8})[0-9a-f]{24}\r\n");
+
   final Host host;
   private final Timeline timeline;
   private final Config config;
@@ -171,8 +177,25 @@ final class SimulatedNode {
     BitSet found = new BitSet();
     host.disk.files().stream()
         .filter(which)
-        .forEach(file -> History.find(new String(host.disk.bytes(file), ISO_8859_1), found));
+        .forEach(file -> History.find(withoutTornTail(host.disk.bytes(file)), found));
     return found;
+  }
+
+  /**
+   * A file up to the first batch that a power cut has torn: a key in that may be legible, but is no
+   * copy. This does not ask the server's reader, whose mistakes would then go unnoticed.
+   */
+  private static String withoutTornTail(byte[] file) {
+    String text = new String(file, ISO_8859_1);
+    for (Matcher mark = BATCH_MARK.matcher(text); mark.find(); ) {
+      long end = Math.min(file.length, mark.end() + Long.parseLong(mark.group("length"), 16));
+      CRC32C checksum = new CRC32C();
+      checksum.update(file, mark.end("sum"), (int) end - mark.end("sum"));
+      if (checksum.getValue() != Long.parseLong(mark.group("sum"), 16)) {
+        return text.substring(0, mark.start());
+      }
+    }
+    return text;
   }
 
   @Override
