@@ -45,6 +45,19 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
+  /** With its key, such a value is just too long for whole regions of the heap. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void valuesOfWholeMegabytes_fillACacheThatFillsTheHeap(int megabytes) throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru");
+    long limit = info("maxmemory_effective");
+    fill();
+
+    assertThat(write(400 * MB, megabytes * MB)).isZero();
+
+    assertThat(info("used_memory")).isGreaterThan(limit / 10 * 9);
+  }
+
   @Test
   void valueThatFitsIntoMaxmemoryButNotBesideIt_evicts() throws IOException {
     start(true, "--maxmemory 160mb --maxmemory-policy allkeys-random");

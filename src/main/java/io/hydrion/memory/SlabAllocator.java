@@ -285,7 +285,20 @@ public final class SlabAllocator {
     if (span == null) {
       span = fromNewSlab(length, slabBytes(length), false);
     }
+    if (span == null && length > SMALL_MAX) {
+      span = fromShortSlab(length);
+    }
     return span != null ? span : fromFullHeap(length);
+  }
+
+  /** Tries slabs for ever fewer large spans, but more than one. */
+  private @Nullable Span fromShortSlab(int length) {
+    Span span = null;
+    for (int count = denseCount(length); span == null && count > 1; count = (count + 1) / 2) {
+      releaseEmpty();
+      span = fromNewSlab(length, Heap.arrayLength(count * length), false);
+    }
+    return span;
   }
 
   /** Tries holes in evacuating slabs, then ever smaller slabs, and last the heap's reserve. */
@@ -309,7 +322,8 @@ public final class SlabAllocator {
   }
 
   private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {
-    if (slabBytes > Math.max(SLAB_USUAL, Heap.arrayLength(length)) && !heap.canSpare(slabBytes)) {
+    if (slabBytes > Math.max(SLAB_USUAL, Heap.arrayLength(denseCount(length) * length))
+        && !heap.canSpare(slabBytes)) {
       return null;
     }
     byte[] array = heap.allocate(slabBytes, usesReserve); // takes long, so without the lock
@@ -361,7 +375,8 @@ public final class SlabAllocator {
     return slab.usedBytes == 0
         && streak == STREAK_MIN
         && size < reservedBytes / 8
-        && fitted(size, length) < size - size / 8;
+        && length > SMALL_MAX
+        && !isDense(size, length);
   }
 
   private @Nullable Span bestFit(int length) {
@@ -512,7 +527,7 @@ public final class SlabAllocator {
     int wanted = Math.clamp(reservedBytes / 4, SLAB_MIN, ideal);
     return length <= SMALL_MAX
         ? powerOfTwo(Math.max(wanted, 3 * length))
-        : fitted(Math.max(powerOfTwo(wanted), 3 * length), length);
+        : fitted(Math.max(powerOfTwo(wanted), Math.max(3, denseCount(length)) * length), length);
   }
 
   private static int slabMax() {
@@ -526,6 +541,20 @@ public final class SlabAllocator {
   /** A slab's length without the regions that large spans of this length would leave empty. */
   private static int fitted(int slabBytes, int length) {
     return length <= SMALL_MAX ? slabBytes : Heap.arrayLength(slabBytes - slabBytes % length);
+  }
+
+  /** Whether spans of this length leave at most an eighth of a slab empty. */
+  private static boolean isDense(int slabBytes, int length) {
+    return slabBytes % length <= slabBytes / 8;
+  }
+
+  /** The fewest spans of this length that make a dense slab. One of 2 MiB takes three regions. */
+  private static int denseCount(int length) {
+    int count = 1;
+    while (!isDense(Heap.arrayLength(count * length), length)) {
+      count++;
+    }
+    return count;
   }
 
   private Slab addSlab(byte[] array, boolean isDedicated) {

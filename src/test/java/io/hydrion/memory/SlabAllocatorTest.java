@@ -46,14 +46,15 @@ class SlabAllocatorTest {
     assertThat(slabs.tryAllocate(3 * MB)).isNotNull();
   }
 
-  @Test
-  void heapWithNothingToSpare_isAskedOnlyForWhatASpanNeeds() {
+  @ParameterizedTest
+  @ValueSource(ints = {MB + 64, 1_400_000, 2 * MB, 2_300_000, 3 * MB, 4 * MB, 6 * MB, 8 * MB})
+  void heapWithNothingToSpare_isAskedForShortSlabsThatGetFull(int size) {
     SlabAllocator tight =
         new SlabAllocator(
             new SlabAllocator.Source() {
               @Override
               public byte[] allocate(int length, boolean usesReserve) {
-                assertThat(length).isLessThanOrEqualTo(5 * MB);
+                assertThat(length).isLessThanOrEqualTo(13 * MB);
                 return new byte[length];
               }
 
@@ -63,9 +64,10 @@ class SlabAllocatorTest {
               }
             });
     tight.prepareOn(Runnable::run);
-    for (int i = 0; i < 10; i++) {
-      assertThat(tight.tryAllocate(i * MB / 2 + 1)).isNotNull();
+    while (tight.reservedBytes() < 200 * MB) {
+      assertThat(tight.tryAllocate(size)).isNotNull();
     }
+    assertThat(tight.spanBytes()).isGreaterThan(tight.activeBytes() / 6 * 5);
   }
 
   @Test
