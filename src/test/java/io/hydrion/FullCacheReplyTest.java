@@ -17,6 +17,8 @@ import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -129,17 +131,28 @@ class FullCacheReplyTest extends FullCacheFixture {
     }
   }
 
-  @Test
-  void manyHttpClients_allGetTheirElements() throws IOException {
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          ''         | ["LPOP","a"]
+          ''         | ["EVAL","return redis.call('lpop',KEYS[1])",1,"a"]
+          ''         | ["EVAL","while true do return redis.call('lpop',KEYS[1]) end",1,"a"]
+          pipeline   | [["INCR","n"],["LPOP","a"]]
+          multi-exec | [["INCR","n"],["LPOP","a"]]
+          """)
+  void manyHttpClients_allGetTheirElements(String path, String body) throws IOException {
     startWithHttp();
-    int clients = 24;
+    int clients = 40;
     IntStream.range(0, clients).forEach(i -> run("RPUSH a @", 3));
     fill();
     assertThat(overHttp("LINDEX a 0") / MB).isEqualTo(3);
 
-    assertThat(atOnce(clients, i -> overHttp("LPOP a")))
+    assertThat(atOnce(clients, i -> post(path, body)))
         .map(reply -> reply.join() / MB)
         .containsOnly(3L);
+    assertThat(client.incrBy("n", 0)).isEqualTo(path.isEmpty() ? 0 : clients);
   }
 
   private static List<CompletableFuture<Long>> atOnce(int count, IntFunction<Long> each) {
@@ -200,15 +213,18 @@ class FullCacheReplyTest extends FullCacheFixture {
   }
 
   private long overHttp(String command) {
-    String path = command.replace(' ', '/').replace(">", "%3E");
+    return post(command.replace(' ', '/').replace(">", "%3E"), "");
+  }
+
+  private long post(String path, String content) {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + httpPort + "/" + path))
-            .POST(BodyPublishers.noBody())
+            .POST(BodyPublishers.ofString(content))
             .build();
     try (HttpClient http = HttpClient.newHttpClient()) {
       String body = http.sendAsync(request, BodyHandlers.ofString()).join().body();
       if (body.length() < MB) {
-        assertThat(body).as(command).contains("OOM");
+        assertThat(body).as(path).contains("OOM");
       }
       return body.length();
     }

@@ -10,6 +10,7 @@ import io.hydrion.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.ReplyPostponedException;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
@@ -68,7 +69,7 @@ public final class CommandExecutor {
 
   /** The outcome of a client's command. */
   public enum Outcome {
-    /** It has run, and replied unless it blocks its client. */
+    /** It has run and replied, or its client is blocked or postponed. */
     DONE,
     /** Other restrictions are in force now than when it was checked; it has not run. */
     CHECK_AGAIN,
@@ -85,6 +86,8 @@ public final class CommandExecutor {
     RAN,
     /** The interceptor has kept it from running, so its reply tells of no key. */
     REFUSED,
+    /** There is neither a reply nor a record; its client repeats it when it is resumed. */
+    POSTPONED,
     /** There is neither a reply nor a record; it is to be repeated once there is memory. */
     NO_MEMORY
   }
@@ -272,6 +275,9 @@ public final class CommandExecutor {
         return Outcome.CHECK_AGAIN;
       } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
         return Outcome.NEEDS_DISK;
+      } else if (request.command().has(CommandFlags.LOCKS_QUEUED | CommandFlags.UNDECLARED_KEYS)
+          && worker.out().postponesUnit()) {
+        return Outcome.DONE;
       }
       outcome = invoke(worker, request, handlers[request.command().id()], worker.out(), true);
     } finally {
@@ -632,14 +638,14 @@ public final class CommandExecutor {
     effects.begin();
     long changes = worker.stats().dirty;
     Handling handling = handle(request, handler, out, effects, mayRepeat);
-    if (handling == Handling.NO_MEMORY) {
+    if (handling == Handling.NO_MEMORY || handling == Handling.POSTPONED) {
       if (stores.isUsed()) {
         worker.storeRules().finish(request);
       }
       if (!worker.isNested()) {
         effects.append(); // keys that it found expired
       }
-      return Outcome.NO_MEMORY;
+      return handling == Handling.POSTPONED ? Outcome.DONE : Outcome.NO_MEMORY;
     }
     if (tracking.isActive() && handling == Handling.RAN) {
       track(request);
@@ -748,7 +754,7 @@ public final class CommandExecutor {
       Request request, CommandHandler handler, RespWriter out, Effects effects, boolean mayRepeat) {
     long changes = request.worker().stats().dirty;
     int length = out.length();
-    long drained = out.drained();
+    long drained = out.beginReply();
     Session session = request.session();
     try {
       CommandInterceptor current = interceptor;
@@ -803,6 +809,10 @@ public final class CommandExecutor {
     } catch (TierException e) {
       effects.dropUnfinished();
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
+    } catch (ReplyPostponedException e) {
+      effects.dropUnfinished();
+      out.truncate(length);
+      return Handling.POSTPONED;
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);

@@ -73,6 +73,7 @@ public final class LongCommands {
     private final Session session;
     private final boolean reaches;
     private final List<QueuedCommand> commands = new ArrayList<>();
+    private final long sinceMillis = context.clock().monotonicMillis();
 
     private Turn(Session session, boolean reaches) {
       this.session = session;
@@ -114,6 +115,11 @@ public final class LongCommands {
   }
 
   private void run(Turn turn) {
+    // Replies over HTTP stay on the heap, and these threads make them faster than they are sent.
+    if (turn.session.isHttp
+        && context.clientMemory().replies().defers(turn.sinceMillis, turn::start)) {
+      return;
+    }
     try {
       runAll(turn);
     } catch (RuntimeException e) { // its client would wait for ever

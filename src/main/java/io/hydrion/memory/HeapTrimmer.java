@@ -35,7 +35,6 @@ public final class HeapTrimmer {
   private static final int FILLER_BYTES = 64 * 1024;
 
   private static final AtomicLong DROPPED = new AtomicLong();
-  private static volatile boolean isRunning;
   private static volatile boolean isRequested;
   private static volatile @Nullable HeapCompaction compaction;
 
@@ -66,7 +65,7 @@ public final class HeapTrimmer {
 
   /** Whether {@link #awaitCycle} can do anything. */
   public static boolean isRunning() {
-    return isRunning;
+    return compaction != null;
   }
 
   /** Asks for a cycle soon, whatever it gains (MEMORY PURGE). */
@@ -96,14 +95,14 @@ public final class HeapTrimmer {
   public static synchronized void awaitCycle(long bytes) {
     long garbage =
         Math.max(DROPPED.get() + floating, Heap.usedBytes() - Heap.heldBytes() - unaccounted);
-    if (isRunning && (garbage >= bytes / 2 || System.nanoTime() - endNs >= FUTILE_NS)) {
+    if (isRunning() && (garbage >= bytes / 2 || System.nanoTime() - endNs >= FUTILE_NS)) {
       cycle();
     }
   }
 
   /** Runs a concurrent cycle and waits for it, however recent the last one is. */
   public static synchronized void awaitNewCycle() {
-    if (isRunning) {
+    if (isRunning()) {
       cycle();
     }
   }
@@ -140,8 +139,7 @@ public final class HeapTrimmer {
     }
     HeapCompaction own = new HeapCompaction(vm);
     compaction = own;
-    isRunning = true;
-    while (isRunning) {
+    while (isRunning()) {
       if (own.tick()) {
         request();
       }

@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
 
 /**
  * Backpressure for large replies that are made whole before they are sent. While many are under way
- * the next ones wait, so that clients which read promptly are not closed for their memory. Nobody
+ * the next ones wait, so that clients which read promptly are not closed for their memory. No read
  * waits for slow readers: the clients' allowance bounds those. Thread-safe.
  */
 public final class LargeReplies {
@@ -34,7 +34,7 @@ public final class LargeReplies {
   @GuardedBy("this")
   private long leasedBytes;
 
-  /** Until then nobody waits, since a lease has expired while there was no room. */
+  /** Until then no read waits, since a lease has expired while there was no room. */
   @GuardedBy("this")
   private long openUntilMillis = Long.MIN_VALUE;
 
@@ -78,7 +78,7 @@ public final class LargeReplies {
 
   /** Counts a reply of this many bytes, whether it has asked first or not. */
   public synchronized Lease lease(long bytes) {
-    if (hasSlowReaders() && leasedBytes > bytesMax.getAsLong()) { // a crowd is still coming
+    if (hasSlowReaders() && isFull()) { // a crowd is still coming
       openUntilMillis = clock.monotonicMillis() + LEASE_MILLIS;
     }
     leasedBytes += bytes;
@@ -103,7 +103,20 @@ public final class LargeReplies {
     return isBusy() && waiters.add(retry);
   }
 
-  /** Whether a lease has expired lately, so that nobody waits. */
+  /**
+   * As above, for a write. What it removes would be lost with its reply, so it never goes on in a
+   * crowd, however long it has waited.
+   */
+  public synchronized boolean defersWrite(Runnable retry) {
+    return isFull() && waiters.add(retry);
+  }
+
+  /** Whether more is under way than should be. */
+  public synchronized boolean isFull() {
+    return leasedBytes > bytesMax.getAsLong();
+  }
+
+  /** Whether a lease has expired lately, so that no read waits. */
   public synchronized boolean hasSlowReaders() {
     return clock.monotonicMillis() < openUntilMillis;
   }
@@ -121,7 +134,7 @@ public final class LargeReplies {
 
   @GuardedBy("this")
   private boolean isBusy() {
-    return leasedBytes > bytesMax.getAsLong() && !hasSlowReaders();
+    return isFull() && !hasSlowReaders();
   }
 
   /** Expires leases, and wakes the waiters that no release has. To be called often. */

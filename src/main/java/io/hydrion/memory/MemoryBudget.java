@@ -174,7 +174,11 @@ public final class MemoryBudget implements AutoCloseable {
   /** How much of {@link #used} counts towards the limit. */
   public long charged() {
     long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, chargedTransientMax());
-    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
+    return resident() + inTransit;
+  }
+
+  private long resident() {
+    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident;
   }
 
   /** The largest part besides the keys, if those that count in full take half of the limit. */
@@ -275,8 +279,7 @@ public final class MemoryBudget implements AutoCloseable {
    * evicted whole, so this stops short of that.
    */
   public long aboveLowWatermark() {
-    long resident = read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident;
-    return resident - configuredLimit() / 100 * LOW_WATERMARK_PERCENT;
+    return resident() - configuredLimit() / 100 * LOW_WATERMARK_PERCENT;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */

@@ -23,7 +23,18 @@ public interface ReplySink {
   /**
    * Gets room to {@linkplain #collects collect} this many more bytes.
    *
+   * @param isNewReply whether it has taken nothing of the running command's reply yet
    * @throws ReplyTooLargeException when there is none
+   * @throws ReplyPostponedException when the client has been postponed; only for a new reply
    */
-  default void reserve(long bytes) {}
+  default void reserve(long bytes, boolean isNewReply) {}
+
+  /**
+   * Asked before a transaction or script, which cannot wait once it has begun.
+   *
+   * @return whether the client has been postponed, since its reply might be large
+   */
+  default boolean postponesUnit() {
+    return false;
+  }
 }

@@ -43,6 +43,7 @@ public final class RespWriter {
   private long errors;
   private long errorsTaken;
   private long drained;
+  private long drainedBeforeReply;
   private @Nullable ReplySink sink;
   private @Nullable Consumer<String> errorListener;
 
@@ -117,6 +118,12 @@ public final class RespWriter {
     return drained;
   }
 
+  /** Marks the start of a command's reply, and returns {@link #drained}. */
+  public long beginReply() {
+    drainedBeforeReply = drained;
+    return drained;
+  }
+
   /** Passes what has been written on to the sink, if there is one. */
   public void drain() {
     if (sink != null && length > 0) {
@@ -176,16 +183,23 @@ public final class RespWriter {
    * Gets room for a reply of about this size, before a write removes what it is going to return.
    *
    * @throws ReplyTooLargeException when there is none
+   * @throws ReplyPostponedException when the command is to run again later
    */
   public void expect(long bytes) {
     boolean deferred = defersOverflow;
     defersOverflow = false;
+    if (sink != null && !muted) {
+      sink.reserve(length + bytes, drained == drainedBeforeReply);
+    }
     if (sink == null || bytes <= DRAIN_AT) {
       reserve(bytes + 32);
-    } else if (!muted) {
-      sink.reserve(length + bytes);
     }
     defersOverflow = deferred;
+  }
+
+  /** See {@link ReplySink#postponesUnit}. */
+  public boolean postponesUnit() {
+    return sink != null && sink.postponesUnit();
   }
 
   /** From now on, a reply that finds no room is cut short instead of throwing. */
@@ -394,6 +408,8 @@ public final class RespWriter {
   public void beginBulk(long len) {
     if (sink == null) {
       reserve(len + 32);
+    } else if (len > DRAIN_AT && !defersOverflow) {
+      expect(len);
     }
     header('$', len);
   }

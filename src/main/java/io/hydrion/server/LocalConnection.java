@@ -1,7 +1,10 @@
 package io.hydrion.server;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.OwnKeys;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.LargeReplies;
@@ -9,10 +12,10 @@ import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.ReplyPostponedException;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
@@ -59,11 +62,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Up to this size, replies are not counted as the client's memory. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
+  /** Up to this size, they are not among the {@link LargeReplies}. */
+  private static final int UNLEASED_MAX = 256 * 1024;
+
+  private static final int ARRAY_MAX = Integer.MAX_VALUE - 128;
+
   /** Room after a large value, for the rest of its reply. */
   private static final int TRAILING_BYTES = 120;
 
   private final Backend backend;
   private final AppendLogService durability;
+  private final LargeReplies largeReplies;
   private final Worker worker;
   private final Executor executor;
   private final Session session;
@@ -112,9 +121,21 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** When it first asked for room for a large reply. */
     long askedAtMillis = Long.MAX_VALUE;
 
+    /** Whether it has changed keys before its last wait. */
+    boolean hasChanged;
+
+    /** Whether commands have been refused at the limit, so that their errors have to exceed it. */
+    boolean hasRefusals;
+
     Call(byte[] request, int length) {
       this.length = length;
       this.request = request;
+    }
+
+    void moveRepliesTo(byte[] array) {
+      System.arraycopy(replies, 0, array, 0, repliesLength);
+      BufferPool.release(replies);
+      replies = array;
     }
   }
 
@@ -138,6 +159,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     this.executor = executor;
     this.user = user;
     durability = backend.durability();
+    largeReplies = backend.context().clientMemory().replies();
     session =
         new Session(
             backend.context().sessions().nextId(),
@@ -217,9 +239,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     hasLackedRoom = false;
     RespWriter out = worker.out();
     out.clear();
-    out.setSink(repliesMax == 0 ? null : new Sink(call));
+    long changes = worker.stats().dirty;
+    out.setSink(repliesMax == 0 ? null : new Sink(call, changes));
     byte[] request = call.request;
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
+    call.hasChanged |= worker.stats().dirty != changes;
     call.position = Math.max(call.position, worker.effects().takePosition());
     append(call, out.bytes(), 0, out.length(), worker.takePendingReplies());
     out.clear();
@@ -232,8 +256,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private final class Sink implements ReplySink {
     private final Call call;
+    private final long changesBefore;
 
-    Sink(Call call) {
+    Sink(Call call, long changesBefore) {
+      this.changesBefore = changesBefore;
       this.call = call;
     }
 
@@ -258,51 +284,101 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
 
     @Override
-    public void reserve(long bytes) {
+    public boolean postponesUnit() {
+      return lease == null
+          && largeReplies.isFull()
+          && OwnKeys.bytesOf(worker.request()) > UNLEASED_MAX
+          && postpones(writes());
+    }
+
+    @Override
+    public void reserve(long bytes, boolean isNewReply) {
       long needed = call.repliesLength + bytes + TRAILING_BYTES;
-      if (needed <= call.replies.length || session.isCutOff()) {
+      if (session.isCutOff()) {
         return;
+      } else if (needed > repliesMax) {
+        exceedLimit(isNewReply);
+      } else if (needed > Math.max(call.replies.length, UNLEASED_MAX)) {
+        if (lease == null && isNewReply) {
+          awaitTurn();
+        }
+        LargeReplies.Lease shorter = lease;
+        lease = largeReplies.lease(needed);
+        if (shorter != null) {
+          shorter.release();
+        }
+        grow(needed);
       }
-      // Only such a command can wait or be refused without harm to those before it.
-      boolean isFirst = call.repliesLength == 0 && !worker.isNested();
-      boolean removes = isFirst && worker.request().command().has(CommandFlags.WRITE);
-      if (needed > repliesMax) {
-        if (removes) {
+    }
+
+    /** Whether keys have changed, or are about to, so that the replies must not be dropped. */
+    private boolean writes() {
+      return hasChanged()
+          || worker.request().isWrite()
+          || (isScript() && !worker.request().hasFlag(CommandFlags.READONLY));
+    }
+
+    private boolean hasChanged() {
+      return call.hasChanged || worker.stats().dirty != changesBefore;
+    }
+
+    /** A call that only reads fails later, and only if its replies really are that long. */
+    private void exceedLimit(boolean isNewReply) {
+      if (writes() && isNewReply && !isScript()) {
+        if (hasChanged() || worker.isNested()) {
+          call.hasRefusals = true;
+        } else {
           exceedsLimit = true;
           session.cutOff();
-          throw ReplyTooLargeException.refusal();
         }
-        return;
+        throw ReplyTooLargeException.refusal();
       }
-      ClientMemory clients = backend.context().clientMemory();
-      if (lease == null) {
-        boolean mayWait =
-            removes || (isFirst && worker.request().command().has(CommandFlags.READONLY));
-        call.askedAtMillis =
-            Math.min(call.askedAtMillis, backend.context().clock().monotonicMillis());
-        if (mayWait && clients.replies().defers(call.askedAtMillis, LocalConnection.this::resume)) {
-          awaitsRoom = true;
-          session.setHalt(Session.Halt.POSTPONED);
-          throw new ReplyTooLargeException(1); // so it is repeated
-        }
-        lease = clients.replies().lease(needed);
+    }
+
+    /** A script has run when it replies. */
+    private boolean isScript() {
+      return worker.request().command().has(CommandFlags.UNDECLARED_KEYS);
+    }
+
+    private void awaitTurn() {
+      if (!worker.isNested()
+          && !isScript()
+          && worker.request().hasFlag(CommandFlags.WRITE | CommandFlags.READONLY)
+          && postpones(writes())) {
+        throw new ReplyPostponedException();
       }
+    }
+
+    private boolean postpones(boolean writes) {
+      call.askedAtMillis =
+          Math.min(call.askedAtMillis, backend.context().clock().monotonicMillis());
+      Runnable retry = LocalConnection.this::resume;
+      awaitsRoom =
+          writes ? largeReplies.defersWrite(retry) : largeReplies.defers(call.askedAtMillis, retry);
+      if (awaitsRoom) {
+        session.setHalt(Session.Halt.POSTPONED);
+      }
+      return awaitsRoom;
+    }
+
+    private void grow(long needed) {
+      boolean writes = writes();
       long grown = Math.clamp(2L * call.replies.length, needed, repliesMax);
       // What a write has removed would be lost without room for its conversion, too.
-      long converted = removes ? needed : 0;
-      if (!tryResize(call, (int) grown)
-          || !(BufferPool.has(converted) || Heap.hasRoomFor(converted))) {
-        if (isFirst) {
-          call.replies = BufferPool.release(call.replies);
-        }
+      long converted = writes ? needed : 0;
+      byte[] array = BufferPool.tryTake((int) grown);
+      if (array == null || !(BufferPool.has(converted) || Heap.hasRoomFor(converted))) {
+        BufferPool.release(requireNonNullElse(array, Bytes.EMPTY));
         hasLackedRoom = true;
         // No key is evicted for slow readers.
-        throw (!removes || clients.replies().hasSlowReaders()) && clients.closeSlowReaders()
+        boolean mayBeSlow = !writes || largeReplies.hasSlowReaders();
+        throw mayBeSlow && backend.context().clientMemory().closeSlowReaders()
             ? ReplyTooLargeException.refusal()
             : new ReplyTooLargeException(grown + converted);
       }
+      call.moveRepliesTo(array);
       countReplies(needed);
-      if (removes && session.isCutOff()) {
+      if (writes && session.isCutOff()) {
         throw ReplyTooLargeException.refusal();
       }
     }
@@ -337,8 +413,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       }
       call.pendingReplies.add(pending, call.repliesLength);
     }
+    long most = ARRAY_MAX;
     if (repliesMax != 0) {
-      if (needed > repliesMax) {
+      most = Math.min(most, call.hasRefusals ? 2L * repliesMax : repliesMax);
+      if (needed > most) {
         exceedsLimit = true;
         session.cutOff();
       }
@@ -350,8 +428,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     long grown =
         Math.max(
             needed + (length > UNCOUNTED_MAX && repliesMax != 0 ? TRAILING_BYTES : 0),
-            Math.min(
-                2L * call.replies.length, repliesMax == 0 ? Integer.MAX_VALUE - 128 : repliesMax));
+            Math.min(2L * call.replies.length, most));
     if (needed <= call.replies.length || resize(call, Math.toIntExact(grown))) {
       System.arraycopy(bytes, offset, call.replies, call.repliesLength, length);
       call.repliesLength += length;
@@ -360,24 +437,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Moves a call's replies to an array of this length; closes a limited client without room. */
   private boolean resize(Call call, int length) {
-    boolean hasRoom = tryResize(call, length);
-    if (!hasRoom) {
-      session.cutOff();
-    }
-    return hasRoom;
-  }
-
-  private boolean tryResize(Call call, int length) {
     byte[] array = BufferPool.reuse(length);
     if (array == null) {
       array = repliesMax == 0 ? new byte[length] : BufferPool.tryTake(length);
     }
     if (array == null) {
+      session.cutOff();
       return false;
     }
-    System.arraycopy(call.replies, 0, array, 0, call.repliesLength);
-    BufferPool.release(call.replies);
-    call.replies = array;
+    call.moveRepliesTo(array);
     return true;
   }
 
@@ -454,6 +522,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       served = served == null ? bytes : Bytes.concat(served, bytes);
       servedBytes = served.length;
       servedPosition = Math.max(servedPosition, position);
+      if (lease == null && isServedLarge()) { // at once, so that the next script waits
+        lease = largeReplies.lease(served.length);
+      }
     }
   }
 
@@ -477,11 +548,14 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         });
   }
 
+  private boolean isServedLarge() {
+    return servedBytes > UNCOUNTED_MAX && servedBytes <= repliesMax;
+  }
+
   /** The command has run, so its reply would be lost without room for a copy. */
   private void makeRoomForServed() {
     int bytes = servedBytes;
-    if (repliesMax != 0 && bytes > UNCOUNTED_MAX && bytes <= repliesMax && lease == null) {
-      lease = backend.context().clientMemory().replies().lease(bytes);
+    if (isServedLarge()) {
       boolean unused =
           BufferPool.has(bytes) || backend.reclaimer().makeRoomForRequest(worker, null, bytes, 0);
     }

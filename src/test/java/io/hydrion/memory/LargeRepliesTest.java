@@ -66,6 +66,20 @@ class LargeRepliesTest {
   }
 
   @Test
+  void write_waitsEvenWhereReadsGoOn() {
+    LargeReplies.Lease unused = replies.lease(200);
+    pass(LargeReplies.LEASE_MILLIS);
+    LargeReplies.Lease next = replies.lease(200);
+    assertThat(defers("read")).isFalse();
+    assertThat(replies.defersWrite(() -> woken.add("write"))).isTrue();
+
+    next.release();
+
+    assertThat(woken).containsExactly("write");
+    assertThat(replies.defersWrite(() -> {})).isFalse();
+  }
+
+  @Test
   void waiters_areForgottenEvenIfItStaysBusy() {
     pass(0);
     clock.advanceMillis(1);

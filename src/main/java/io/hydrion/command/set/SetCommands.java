@@ -192,6 +192,8 @@ public final class SetCommands {
   /** The memory of shorter members says little about their length. */
   private static final int ESTIMATED_MIN = 256;
 
+  private static final int SAMPLES_MAX = 64;
+
   /** How many members one SREM removes in the log and on replicas. */
   private static final int REMOVED_MAX = 1024;
 
@@ -241,7 +243,7 @@ public final class SetCommands {
     long size = set.size();
     if (count > 1 && size > 1 && out.collects()) { // by the average: they are yet to be drawn
       long each = request.db().partition(entry).bytesOf(entry) / size;
-      out.expect(each < ESTIMATED_MIN ? 0 : each * Math.min(count, size));
+      out.expect((each < ESTIMATED_MIN ? sampledBytes(set, count) : each) * Math.min(count, size));
     }
     if (count == 0 || size == 0) {
       out.set(0);
@@ -259,6 +261,18 @@ public final class SetCommands {
     } else {
       popMost(request, entry, set, count, out);
     }
+  }
+
+  /** How much of a reply a short member takes, by the mean of a few. */
+  private static long sampledBytes(SetValue set, long count) {
+    SplittableRandom random = new SplittableRandom(count);
+    long samples = Math.min(count, SAMPLES_MAX);
+    long sum = 0;
+    for (int i = 0; i < samples; i++) {
+      set.random(random);
+      sum += RespWriter.bulkBytes(Math.min(set.length(), ESTIMATED_MIN));
+    }
+    return Math.ceilDiv(sum, samples);
   }
 
   /** Copies the few members that stay to another set, which then replaces the value. */

@@ -158,7 +158,7 @@ public final class Dispatcher {
     Request request = point(session, worker, a, i, command);
     if (command != null && isUnrestricted(session, command, request)) {
       CommandExecutor.Outcome outcome = executor.run(worker, request, 0);
-      if (outcome == CommandExecutor.Outcome.DONE || session.halt() == Session.Halt.POSTPONED) {
+      if (outcome == CommandExecutor.Outcome.DONE) {
         return;
       } else if (outcome == CommandExecutor.Outcome.NEEDS_DISK) {
         awaitDisk(session, worker, a, i);
@@ -272,9 +272,6 @@ public final class Dispatcher {
           return;
         }
         case NO_MEMORY -> {
-          if (session.halt() == Session.Halt.POSTPONED) {
-            return; // until the replies of others have been sent
-          }
           long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
           room = CommandExecutor.nextRoom(room, lacking, ++failures);
           if (failures > CommandExecutor.REPEATS_MAX

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The keys of the command for which room is being made on the heap. They are not evicted for it.
  */
-final class OwnKeys {
+public final class OwnKeys {
   private final IntSet hashes = new IntOpenHashSet();
   private long bytes;
 
@@ -22,6 +22,11 @@ final class OwnKeys {
     if (request != null) {
       addAll(request);
     }
+  }
+
+  /** The memory of a command's keys with their values; for EXEC, of the queued commands'. */
+  public static long bytesOf(Request request) {
+    return new OwnKeys(request).bytes;
   }
 
   void addAll(Request request) {

@@ -505,7 +505,7 @@ public final class Reclaimer implements DirectReclaim {
           long allowed = Math.min(owed, context.keyspace().memory() - kept);
           return allowed > 0 && eviction.evictNested(worker, allowed, own.hashes());
         };
-    return reclaim(worker, own, spanBytes, arrayBytes, evict);
+    return largeRequests.whileReclaiming(() -> reclaim(worker, own, spanBytes, arrayBytes, evict));
   }
 
   @Override

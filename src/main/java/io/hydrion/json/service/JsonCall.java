@@ -336,8 +336,16 @@ final class JsonCall {
               }
               return updated.value();
             });
+    List<@Nullable Json> replied =
+        path.isLegacy() ? replies.subList(replies.size() - 1, replies.size()) : replies;
+    if (out.collects() && !request.isReplaying()) {
+      out.expect(
+          replied.stream()
+              .mapToLong(it -> RespWriter.bulkBytes(it == null ? 0 : it.length()))
+              .sum());
+    }
     replace(entry, document, successor);
-    return path.isLegacy() ? replies.subList(replies.size() - 1, replies.size()) : replies;
+    return replied;
   }
 
   /** A new array or string, with its size as the reply. */

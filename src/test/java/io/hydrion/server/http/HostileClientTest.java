@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What strange and malicious clients get: an error in JSON, and no more than their share. */
 @Timeout(120)
@@ -83,6 +84,46 @@ class HostileClientTest {
               .PUT(BodyPublishers.ofInputStream(() -> new java.io.ByteArrayInputStream(body)));
       assertThat(HttpServerFixture.text(http.send(chunked))).isEqualTo(refused);
       assertServes(http);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/pipeline", "/multi-exec"})
+  void popsBeyondTheLimit_areRefused_andTheEarlierOnesAreReturned(String path) {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+      int count = 1000;
+      for (int i = 0; i < count; i++) {
+        http.server.client().call("RPUSH", "a", "<" + "x".repeat(2000));
+      }
+      String pop = "[\"LPOP\",\"a\"]";
+
+      String response = http.post(path, "[" + (pop + ",").repeat(count - 1) + pop + "]");
+
+      long popped = response.chars().filter(c -> c == '<').count();
+      assertThat(popped).as("%.200s", response).isBetween(450L, 500L);
+      assertThat(http.server.client().call("LLEN", "a")).isEqualTo(count - popped);
+    }
+  }
+
+  @Test
+  void popOfManyShortMembersBeyondTheLimit_removesNothing() {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+      http.server.client().call("EVAL", "for i=1,150000 do redis.call('sadd','a','m'..i) end", "0");
+
+      assertThat(http.post("/spop/a/100000", "")).startsWith("400");
+
+      assertThat(http.server.client().call("SCARD", "a")).isEqualTo(150_000L);
+    }
+  }
+
+  @Test
+  void jsonPopBeyondTheLimit_removesNothing() {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+      http.server.client().call("JSON.SET", "a", ".", "[\"" + "x".repeat(2_000_000) + "\"]");
+
+      assertThat(http.post("/json.arrpop/a", "")).startsWith("400");
+
+      assertThat(http.server.client().call("JSON.ARRLEN", "a")).isEqualTo(1L);
     }
   }
 
