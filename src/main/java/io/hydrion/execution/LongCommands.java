@@ -115,9 +115,7 @@ public final class LongCommands {
   }
 
   private void run(Turn turn) {
-    // Replies over HTTP stay on the heap, and these threads make them faster than they are sent.
-    if (turn.session.isHttp
-        && context.clientMemory().replies().defers(turn.sinceMillis, turn::start)) {
+    if (turn.session.output().defersReply(turn.sinceMillis, turn::start)) {
       return;
     }
     try {

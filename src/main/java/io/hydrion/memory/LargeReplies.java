@@ -44,12 +44,20 @@ public final class LargeReplies {
 
   /** Counts one reply as under way. */
   public final class Lease {
-    private final long bytes;
-    private final long expiresAtMillis;
+    private long bytes;
+    private long expiresAtMillis;
 
-    private Lease(long bytes, long expiresAtMillis) {
-      this.expiresAtMillis = expiresAtMillis;
-      this.bytes = bytes;
+    private Lease() {}
+
+    /** Renews it for a reply that has at least this many bytes now, even if it has expired. */
+    public void growTo(long least) {
+      synchronized (LargeReplies.this) {
+        leasedBytes -= leases.add(this) ? 0 : bytes;
+        bytes = Math.max(bytes, least);
+        leasedBytes += bytes;
+        long millis = Math.min(LEASE_MILLIS + leasedBytes / BYTES_PER_MILLI, LEASE_MILLIS_MAX);
+        expiresAtMillis = clock.monotonicMillis() + millis;
+      }
     }
 
     /** The reply has been sent or dropped. Further calls do nothing. */
@@ -81,10 +89,8 @@ public final class LargeReplies {
     if (hasSlowReaders() && isFull()) { // a crowd is still coming
       openUntilMillis = clock.monotonicMillis() + LEASE_MILLIS;
     }
-    leasedBytes += bytes;
-    long millis = Math.min(LEASE_MILLIS + leasedBytes / BYTES_PER_MILLI, LEASE_MILLIS_MAX);
-    Lease lease = new Lease(bytes, clock.monotonicMillis() + millis);
-    leases.add(lease);
+    Lease lease = new Lease();
+    lease.growTo(bytes);
     return lease;
   }
 

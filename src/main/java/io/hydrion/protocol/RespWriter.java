@@ -207,9 +207,13 @@ public final class RespWriter {
     defersOverflow = true;
   }
 
-  /** Takes {@link #deferOverflow} back, for a write that replies before it changes anything. */
+  /**
+   * Takes {@link #deferOverflow} back, for a write that replies before it changes anything. Throws
+   * as {@link #expect} does, if earlier replies have used up the room.
+   */
   public void failOnOverflow() {
     defersOverflow = false;
+    expect(0);
   }
 
   /**

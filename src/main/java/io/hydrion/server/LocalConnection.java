@@ -124,8 +124,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** Whether it has changed keys before its last wait. */
     boolean hasChanged;
 
-    /** Whether commands have been refused at the limit, so that their errors have to exceed it. */
-    boolean hasRefusals;
+    /**
+     * Whether its replies may have what writes have removed. They may then reach twice their limit:
+     * an estimate may be low, and refusals need room, too.
+     */
+    boolean removes;
 
     Call(byte[] request, int length) {
       this.length = length;
@@ -294,6 +297,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     @Override
     public void reserve(long bytes, boolean isNewReply) {
       long needed = call.repliesLength + bytes + TRAILING_BYTES;
+      call.removes = call.removes || writes();
       if (session.isCutOff()) {
         return;
       } else if (needed > repliesMax) {
@@ -302,11 +306,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         if (lease == null && isNewReply) {
           awaitTurn();
         }
-        LargeReplies.Lease shorter = lease;
-        lease = largeReplies.lease(needed);
-        if (shorter != null) {
-          shorter.release();
-        }
+        extendLease(needed);
         grow(needed);
       }
     }
@@ -314,8 +314,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** Whether keys have changed, or are about to, so that the replies must not be dropped. */
     private boolean writes() {
       return hasChanged()
-          || worker.request().isWrite()
-          || (isScript() && !worker.request().hasFlag(CommandFlags.READONLY));
+          || worker.request().hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE);
     }
 
     private boolean hasChanged() {
@@ -325,9 +324,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     /** A call that only reads fails later, and only if its replies really are that long. */
     private void exceedLimit(boolean isNewReply) {
       if (writes() && isNewReply && !isScript()) {
-        if (hasChanged() || worker.isNested()) {
-          call.hasRefusals = true;
-        } else {
+        if (!hasChanged() && !worker.isNested()) {
           exceedsLimit = true;
           session.cutOff();
         }
@@ -353,12 +350,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       call.askedAtMillis =
           Math.min(call.askedAtMillis, backend.context().clock().monotonicMillis());
       Runnable retry = LocalConnection.this::resume;
-      awaitsRoom =
+      boolean waits =
           writes ? largeReplies.defersWrite(retry) : largeReplies.defers(call.askedAtMillis, retry);
-      if (awaitsRoom) {
+      if (waits) {
         session.setHalt(Session.Halt.POSTPONED);
       }
-      return awaitsRoom;
+      awaitsRoom = waits && !writes;
+      return waits;
     }
 
     private void grow(long needed) {
@@ -384,6 +382,19 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
+  private void extendLease(long bytes) {
+    if (lease instanceof LargeReplies.Lease held) {
+      held.growTo(bytes);
+    } else {
+      lease = largeReplies.lease(bytes);
+    }
+  }
+
+  @Override
+  public boolean defersReply(long sinceMillis, Runnable retry) {
+    return repliesMax != 0 && lease == null && largeReplies.defers(sinceMillis, retry);
+  }
+
   private void countReplies(long bytes) {
     if (bytes > Math.max(repliesBytes, UNCOUNTED_MAX)) {
       repliesBytes = (int) bytes;
@@ -391,7 +402,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  /** Whether its command waits only for memory or the disk, and so will run soon. */
+  /** Whether its command will run soon: it waits for the disk, or is a read that waits for room. */
   public boolean awaitsServer() {
     return awaitsRoom || session.awaitsDisk();
   }
@@ -415,7 +426,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
     long most = ARRAY_MAX;
     if (repliesMax != 0) {
-      most = Math.min(most, call.hasRefusals ? 2L * repliesMax : repliesMax);
+      most = Math.min(most, call.removes ? 2L * repliesMax : repliesMax);
       if (needed > most) {
         exceedsLimit = true;
         session.cutOff();
@@ -522,8 +533,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       served = served == null ? bytes : Bytes.concat(served, bytes);
       servedBytes = served.length;
       servedPosition = Math.max(servedPosition, position);
-      if (lease == null && isServedLarge()) { // at once, so that the next script waits
-        lease = largeReplies.lease(served.length);
+      if (isServedLarge()) { // at once, so that the next script waits
+        extendLease(served.length);
       }
     }
   }
@@ -564,6 +575,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private synchronized void takeServed(Call call) {
     if (served != null) {
       servedBytes = 0;
+      call.hasChanged = true; // or may have: another thread has run the command
       append(call, served, 0, served.length, servedUnconfirmed);
       call.position = Math.max(call.position, servedPosition);
       served = null;

@@ -384,7 +384,7 @@ public final class HashExpiryCommands {
       long bytes = 0;
       for (int i = first; i < request.argc() && out.collects(); i++) {
         boolean isThere = hash.find(request.bytes(), request.offset(i), request.length(i));
-        bytes += isThere ? hash.valueLength() : 0;
+        bytes += RespWriter.bulkBytes(isThere ? hash.valueLength() : 0);
       }
       out.expect(bytes); // too much if a field is named twice, but its client is charged for that
       return hash;

@@ -227,7 +227,7 @@ public final class SortedSetPops {
       set.seek(isMax ? size - count : 0);
       long bytes = 0;
       for (long i = 0; i == 0 || (i < count && set.next()); i++) {
-        bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(1); // a short score
+        bytes += RespWriter.bulkBytes(set.length()) + RespWriter.bulkBytes(13); // a timestamp
       }
       out.expect(bytes);
     }

@@ -13,6 +13,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.List;
+import java.util.StringJoiner;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -113,6 +114,25 @@ class HostileClientTest {
       assertThat(http.post("/spop/a/100000", "")).startsWith("400");
 
       assertThat(http.server.client().call("SCARD", "a")).isEqualTo(150_000L);
+    }
+  }
+
+  @Test
+  void valuesThatWritesHaveTaken_areReturned_whenTheRequestReachesTheLimit() {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+      StringJoiner pipeline = new StringJoiner(",", "[", "]");
+      for (int i = 0; i < 20; i++) {
+        http.server.client().set("k" + i, "<" + "x".repeat(200_000));
+        pipeline.add("[\"GETDEL\",\"k" + i + "\"]");
+      }
+      assertThat(http.post("/pipeline", pipeline.toString()).chars().filter(c -> c == '<'))
+          .hasSize(5);
+      assertThat(http.server.client().call("DBSIZE")).isEqualTo(15L);
+
+      http.server.client().call("RPUSH", "a", "first", "x".repeat(2_000_000));
+      String script = "[\"EVAL\",\"while true do return redis.call('lpop','a') end\",0]";
+      assertThat(http.post("/pipeline", "[" + script + ",[\"LPOP\",\"a\"]]"))
+          .contains("first", "OOM");
     }
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.server.http;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
@@ -31,6 +32,10 @@ public final class HttpServerFixture implements AutoCloseable {
    * @param directives name, value, name, value
    */
   public HttpServerFixture(String... directives) {
+    this(Clock.system(), directives);
+  }
+
+  HttpServerFixture(Clock clock, String... directives) {
     try {
       directory = Files.createTempDirectory("hydrion-http");
     } catch (IOException e) {
@@ -41,7 +46,7 @@ public final class HttpServerFixture implements AutoCloseable {
     for (int i = 0; i < directives.length; i += 2) {
       config.set(directives[i], directives[i + 1].split(" "));
     }
-    server = Hydrion.start(config.build());
+    server = Hydrion.start(config.build(), clock);
   }
 
   public HttpRequest.Builder request(String path) {
