@@ -11,6 +11,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
@@ -153,6 +154,27 @@ class FullCacheReplyTest extends FullCacheFixture {
         .map(reply -> reply.join() / MB)
         .containsOnly(3L);
     assertThat(client.incrBy("n", 0)).isEqualTo(path.isEmpty() ? 0 : clients);
+  }
+
+  @Test
+  void scriptsAndPipelines_getRoomForManyLargeElements() throws IOException {
+    startWithHttp();
+    String eval = "[\"EVAL\",\"%s\",1,\"a\"]";
+    assertEachPopsFourteen("", eval.formatted("return redis.call('lpop',KEYS[1],14)"));
+    assertEachPopsFourteen(
+        "",
+        eval.formatted("local t={} for i=1,14 do t[i]=redis.call('lpop',KEYS[1]) end return t"));
+    assertEachPopsFourteen("pipeline", Collections.nCopies(14, "[\"LPOP\",\"a\"]").toString());
+  }
+
+  private void assertEachPopsFourteen(String path, String body) {
+    int clients = 5;
+    IntStream.range(0, 14 * clients).forEach(i -> run("RPUSH a @", 1));
+    fill();
+    assertThat(atOnce(clients, i -> post(path, body)))
+        .as(body)
+        .map(reply -> reply.join() / MB)
+        .containsOnly(14L);
   }
 
   private static List<CompletableFuture<Long>> atOnce(int count, IntFunction<Long> each) {

@@ -17,7 +17,8 @@ public interface DirectReclaim {
 
   /**
    * As above, for the data of a script, which could grow without end. The keys keep 90 % of the
-   * limit, less the copies of its arguments and of the longest reply that it has got.
+   * limit, less the copies of its arguments and of the longest reply that it has got, or of all
+   * that it has popped.
    */
   boolean makeRoomForScript(Request script, long bytes, long replyBytes);
 

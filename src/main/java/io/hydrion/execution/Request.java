@@ -497,7 +497,7 @@ public final class Request implements Arguments {
   }
 
   /** The length of what {@link #writeTo} writes. */
-  long respLength() {
+  public long respLength() {
     long sum = bulkHeader(argc);
     for (int i = 0; i < argc; i++) {
       sum += bulkHeader(length(i)) + length(i) + 2;

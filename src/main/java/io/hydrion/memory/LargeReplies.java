@@ -49,11 +49,18 @@ public final class LargeReplies {
 
     private Lease() {}
 
-    /** Renews it for a reply that has at least this many bytes now, even if it has expired. */
+    /** As {@link #resize}, but never to fewer bytes. */
     public void growTo(long least) {
       synchronized (LargeReplies.this) {
+        resize(Math.max(bytes, least));
+      }
+    }
+
+    /** Renews it for a reply of this many bytes, even if it has expired. */
+    public void resize(long newBytes) {
+      synchronized (LargeReplies.this) {
         leasedBytes -= leases.add(this) ? 0 : bytes;
-        bytes = Math.max(bytes, least);
+        bytes = newBytes;
         leasedBytes += bytes;
         long millis = Math.min(LEASE_MILLIS + leasedBytes / BYTES_PER_MILLI, LEASE_MILLIS_MAX);
         expiresAtMillis = clock.monotonicMillis() + millis;
@@ -90,7 +97,7 @@ public final class LargeReplies {
       openUntilMillis = clock.monotonicMillis() + LEASE_MILLIS;
     }
     Lease lease = new Lease();
-    lease.growTo(bytes);
+    lease.resize(bytes);
     return lease;
   }
 

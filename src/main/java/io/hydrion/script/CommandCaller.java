@@ -47,6 +47,11 @@ final class CommandCaller {
   private int[] lengths = new int[16];
 
   private int longestReply;
+  private long repliedBytes;
+
+  /** The length of the replies to writes, which may be all that is left of their data. */
+  private long removedBytes;
+
   private @Nullable Worker worker;
   private @Nullable Request request;
   private @Nullable ScriptRun run;
@@ -64,13 +69,28 @@ final class CommandCaller {
   /** Makes room on the heap for the running script; false when there is none. */
   boolean makeRoom(long needed) {
     return run != null
-        && context.reclaim().get().makeRoomForScript(run.caller, needed, longestReply);
+        && context
+            .reclaim()
+            .get()
+            .makeRoomForScript(run.caller, needed, Math.max(longestReply, removedBytes));
+  }
+
+  /** As above, for the script's result. */
+  boolean makeRoomForResult(long needed) {
+    return run != null && context.reclaim().get().makeRoomNested(run.caller, needed);
+  }
+
+  /** How long the replies to the running script's commands have been, together. */
+  long repliedBytes() {
+    return repliedBytes;
   }
 
   /** Lets a script call commands, until {@link #end}. */
   void begin(ScriptRun current) {
     run = current;
     longestReply = 0;
+    repliedBytes = 0;
+    removedBytes = 0;
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
@@ -147,7 +167,11 @@ final class CommandCaller {
     out.clear();
     executor.runNested(w, running, out);
     longestReply = Math.max(longestReply, out.length());
-    return replies.read(out.bytes(), out.length());
+    repliedBytes += out.length();
+    removedBytes += running.command().has(CommandFlags.WRITE) ? out.length() : 0;
+    Object reply = replies.read(out.bytes(), out.length());
+    out.clear(); // a large buffer can then hold the script's result
+    return reply;
   }
 
   /** Whether the client's user may run a command; null when there is no such command. */

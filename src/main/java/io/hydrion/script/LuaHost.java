@@ -29,6 +29,9 @@ final class LuaHost {
   /** An argument becomes a string, and then a part of the command that stores it. */
   private static final long ARGUMENT_COPIES = 2;
 
+  /** The result of a script that has read no more than this is written without measuring it. */
+  private static final int UNMEASURED_MAX = 1 << 20;
+
   private final LuaState lua;
   private final CommandCaller caller;
   private final MemoryBudget budget;
@@ -130,9 +133,13 @@ final class LuaHost {
   private void reply(@Nullable Object result, RespWriter out) {
     int length = out.length();
     long drained = out.drained();
+    boolean mayBeLarge = result instanceof LuaTable && caller.repliedBytes() > UNMEASURED_MAX;
     for (int failures = 1; ; failures++) {
       try {
-        new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
+        if (mayBeLarge && out.collects()) {
+          out.expect(replyBytes(result, out.isResp3())); // half a reply could not be taken back
+        }
+        write(result, out);
         return;
       } catch (ReplyTooLargeException e) {
         if (e.bytes() == 0 || out.drained() != drained) {
@@ -141,12 +148,24 @@ final class LuaHost {
         out.truncate(length);
         if (!e.isWorthRetrying()
             || failures > CommandExecutor.REPEATS_MAX
-            || !caller.makeRoom(e.bytes() + SlabAllocator.SMALL_MAX)) {
+            || !caller.makeRoomForResult(e.bytes() + SlabAllocator.SMALL_MAX)) {
           out.error("OOM the script has run, but there is no room for the reply");
           return;
         }
       }
     }
+  }
+
+  private long replyBytes(@Nullable Object result, boolean isResp3) {
+    RespWriter counter = new RespWriter();
+    counter.setResp3(isResp3);
+    counter.setSink((bytes, length) -> {});
+    write(result, counter);
+    return counter.drained() + counter.length();
+  }
+
+  private void write(@Nullable Object result, RespWriter out) {
+    new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
   }
 
   /** Kills the running program after its current step. */

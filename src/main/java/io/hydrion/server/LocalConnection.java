@@ -3,6 +3,7 @@ package io.hydrion.server;
 import static java.util.Objects.requireNonNullElse;
 
 import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.Request;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.OwnKeys;
 import io.hydrion.memory.BufferPool;
@@ -290,7 +291,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     public boolean postponesUnit() {
       return lease == null
           && largeReplies.isFull()
-          && OwnKeys.bytesOf(worker.request()) > UNLEASED_MAX
+          && OwnKeys.accessedBytes(worker.request()) > UNLEASED_MAX
           && postpones(writes());
     }
 
@@ -306,9 +307,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         if (lease == null && isNewReply) {
           awaitTurn();
         }
-        extendLease(needed);
+        extendLease(Math.max(needed, projected(bytes)));
         grow(needed);
       }
+    }
+
+    /** The replies of a pipeline whose commands are all like this one. It will not wait again. */
+    private long projected(long bytes) {
+      Request request = worker.request();
+      return worker.isNested()
+          ? 0
+          : Math.min(repliesMax, bytes * ((call.length - call.at) / request.respLength()));
     }
 
     /** Whether keys have changed, or are about to, so that the replies must not be dropped. */
@@ -362,8 +371,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     private void grow(long needed) {
       boolean writes = writes();
       long grown = Math.clamp(2L * call.replies.length, needed, repliesMax);
-      // What a write has removed would be lost without room for its conversion, too.
-      long converted = writes ? needed : 0;
+      // What a write has removed would be lost without room for its conversion, too. A script's
+      // strings leave that room when it ends.
+      long converted = writes && !isScript() ? needed : 0;
       byte[] array = BufferPool.tryTake((int) grown);
       if (array == null || !(BufferPool.has(converted) || Heap.hasRoomFor(converted))) {
         BufferPool.release(requireNonNullElse(array, Bytes.EMPTY));
@@ -462,6 +472,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
+    if (lease instanceof LargeReplies.Lease held) {
+      held.resize(call.repliesLength);
+    }
     if (repliesBytes > 0) {
       repliesBytes = 0;
       backend.context().clientMemory().update(session); // or it would pass for a slow reader

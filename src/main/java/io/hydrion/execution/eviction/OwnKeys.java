@@ -24,9 +24,22 @@ public final class OwnKeys {
     }
   }
 
-  /** The memory of a command's keys with their values; for EXEC, of the queued commands'. */
-  public static long bytesOf(Request request) {
-    return new OwnKeys(request).bytes;
+  /** The memory of the values that a command may return; for EXEC, the queued commands. */
+  public static long accessedBytes(Request request) {
+    OwnKeys accessed = new OwnKeys(null);
+    request.forEachCommand(
+        each -> {
+          boolean unused =
+              each.command()
+                  .route(
+                      each,
+                      (argument, keyFlags) -> {
+                        if (keyFlags.contains("ACCESS")) {
+                          accessed.add(each, argument);
+                        }
+                      });
+        });
+    return accessed.bytes;
   }
 
   void addAll(Request request) {

@@ -465,13 +465,20 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomNested(Request request, long bytes) {
-    if (request.command().has(CommandFlags.DENYOOM) && !request.isRetry()) {
+    if ((request.command().has(CommandFlags.DENYOOM) && !request.isRetry())
+        || isWritingScript(request)) {
       return makeRoomNested(request, 0, bytes, Long.MAX_VALUE);
     } else if (request.command().has(CommandFlags.WRITE)
         && !request.worker().effects().isCollecting()) {
       evictExcess(request);
     }
     return makeRoomNested(request, 0, bytes, copiesOf(bytes));
+  }
+
+  /** Its result may hold what it has removed, and it cannot run again. */
+  private static boolean isWritingScript(Request request) {
+    return request.command().has(CommandFlags.UNDECLARED_KEYS)
+        && request.hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE);
   }
 
   @Override

@@ -432,7 +432,7 @@ public final class Exchange {
   // ---- the response
 
   /** A buffer for which a full cache makes room as it grows, up to the clients' allowance. */
-  public OutputBuffer responseBuffer(int capacity) {
+  public OutputBuffer responseBuffer(long capacity) {
     return new OutputBuffer(
         capacity,
         bytes -> bytes < backend.context().budget().allowanceMax() && makeRoomForResponse(bytes));

@@ -37,7 +37,7 @@ public final class OutputBuffer {
   /**
    * @param makeRoom frees so many bytes of a full heap; false if it cannot
    */
-  OutputBuffer(int capacity, LongPredicate makeRoom) {
+  OutputBuffer(long capacity, LongPredicate makeRoom) {
     bytes = Bytes.EMPTY;
     this.makeRoom = makeRoom;
     reserve(capacity);

@@ -64,7 +64,8 @@ class ReplyBackpressureTest {
   }
 
   @Test
-  void transactionOnSmallKeys_doesNotWait() {
+  void transactionThatReadsNoLargeKey_doesNotWait() {
+    assertThat(http.post("/multi-exec", "[[\"RPUSH\",\"q\",1]]")).isEqualTo("200 [{\"result\":3}]");
     assertThat(http.post("/multi-exec", "[[\"INCR\",\"n\"]]")).isEqualTo("200 [{\"result\":1}]");
   }
 

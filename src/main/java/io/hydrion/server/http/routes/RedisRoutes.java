@@ -75,7 +75,8 @@ public final class RedisRoutes implements Routes {
         command,
         replies -> {
           OutputBuffer out =
-              exchange.responseBuffer(format == Format.RESP ? 0 : replies.length() + 64);
+              exchange.responseBuffer(
+                  format == Format.RESP ? 0 : jsonBytes(replies, format == Format.BASE64));
           JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
           if (!writer.hasNext()) {
             throw new HttpException(400, NOT_ONE_REPLY_EACH);
@@ -117,12 +118,18 @@ public final class RedisRoutes implements Routes {
         });
   }
 
+  /** About how long replies are as JSON. A large buffer that has to grow displaces keys twice. */
+  private static long jsonBytes(OutputBuffer replies, boolean isBase64) {
+    return replies.length() + (isBase64 ? replies.length() / 3 : 0) + 64L;
+  }
+
   private static void respond(Exchange exchange, Format format, OutputBuffer replies, int count) {
     if (format == Format.RESP) {
       exchange.respond(200, "application/octet-stream", replies, 0, replies.length());
       return;
     }
-    OutputBuffer out = exchange.responseBuffer(replies.length() + 16 * count + 64);
+    OutputBuffer out =
+        exchange.responseBuffer(jsonBytes(replies, format == Format.BASE64) + 16L * count);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
     out.add('[');
     if (writeAll(writer, out) != count) {
@@ -190,7 +197,7 @@ public final class RedisRoutes implements Routes {
 
   private static void respondToTransaction(
       Exchange exchange, boolean isBase64, @Nullable String refusal, OutputBuffer outcome) {
-    OutputBuffer out = exchange.responseBuffer(outcome.length() + 64);
+    OutputBuffer out = exchange.responseBuffer(jsonBytes(outcome, isBase64));
     JsonReplyWriter writer = new JsonReplyWriter(outcome, out, isBase64);
     if (refusal != null || writer.isError()) {
       throw new HttpException(400, refusal != null ? refusal : writer.error());
