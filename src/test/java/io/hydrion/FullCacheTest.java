@@ -577,6 +577,20 @@ class FullCacheTest extends FullCacheFixture {
     }
   }
 
+  /** Each takes twice its length, and no collection comes between them that would count it. */
+  @Test
+  void scriptsWithManyStringsOfWholeRegions_doNotOverflowTheHeap() throws IOException {
+    String noCyclesOfItsOwn = "-XX:-G1UseAdaptiveIHOP -XX:InitiatingHeapOccupancyPercent=100";
+    start(true, noCyclesOfItsOwn, "--maxmemory 100% --maxmemory-policy volatile-lru");
+    for (int count : new int[] {14, 16, 18, 20}) {
+      for (int i = 0; i < count; i++) {
+        client.rpush(Bytes.of("a"), value(0, MB));
+      }
+      fill();
+      assertThat(client.eval("return #redis.call('lpop','a',99)")).isEqualTo((long) count);
+    }
+  }
+
   @Test
   void scriptsThatNeverStopAllocating_costATenthOfTheKeysAtMost() throws IOException {
     start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl --busy-reply-threshold 0");

@@ -156,8 +156,11 @@ final class MemoryAccount {
       review();
     }
     claim(survived + bytes);
+    // A large object bypasses the young generation, so no collection has to count it before the
+    // next.
+    boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - forgiven + bytes <= shared.limit()
-        && (shared.claimed() <= WITHIN_MARGIN || Heap.hasReserveFor(shared.claimed()));
+        && (isWithinMargin || Heap.hasReserveFor(shared.claimed()));
   }
 
   private void claim(long bytes) {
