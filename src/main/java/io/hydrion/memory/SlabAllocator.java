@@ -283,22 +283,9 @@ public final class SlabAllocator {
     int length = bytes + ALIGNMENT - 1 & -ALIGNMENT;
     Span span = reuse(length);
     if (span == null) {
-      span = fromNewSlab(length, slabBytes(length), false);
-    }
-    if (span == null && length > SMALL_MAX) {
-      span = fromShortSlab(length);
+      span = fromSpareSlab(length, slabBytes(length));
     }
     return span != null ? span : fromFullHeap(length);
-  }
-
-  /** Tries slabs for ever fewer large spans, but more than one. */
-  private @Nullable Span fromShortSlab(int length) {
-    Span span = null;
-    for (int count = denseCount(length); span == null && count > 1; count = (count + 1) / 2) {
-      releaseEmpty();
-      span = fromNewSlab(length, Heap.arrayLength(count * length), false);
-    }
-    return span;
   }
 
   /** Tries holes in evacuating slabs, then ever smaller slabs, and last the heap's reserve. */
@@ -307,25 +294,31 @@ public final class SlabAllocator {
     if (span == null) {
       releaseEmpty();
     }
-    int least = Heap.arrayLength(Math.max(length, SLAB_MIN));
-    for (int size = SLAB_MAX / 2; span == null && size >= SLAB_USUAL; size /= 2) {
-      if (size > least && size < slabBytes(length)) {
-        span = fromNewSlab(length, fitted(size - Heap.ARRAY_HEADER, length), false);
+    if (span == null && length > SMALL_MAX) {
+      for (int count = denseCount(length); span == null && count > 1; count = (count + 1) / 2) {
+        span = fromNewSlab(length, Heap.arrayLength(count * length), false);
+      }
+    } else if (span == null) {
+      for (int size = SLAB_MAX / 2; span == null && size >= SLAB_USUAL; size /= 2) {
+        span = size < slabBytes(length) ? fromSpareSlab(length, size - Heap.ARRAY_HEADER) : null;
+      }
+      if (span == null) {
+        setStarved(true);
       }
     }
-    if (span == null && length <= SMALL_MAX) {
-      setStarved(true);
-    }
+    int least = Heap.arrayLength(Math.max(length, SLAB_MIN));
     return span != null
         ? span
         : fromNewSlab(length, least, length <= SMALL_MAX + promisedBytes.get() || isLoading);
   }
 
+  /** As below, unless the slab is only convenient and the heap cannot spare it. */
+  private @Nullable Span fromSpareSlab(int length, int slabBytes) {
+    boolean isNeeded = slabBytes <= Math.max(SLAB_USUAL, Heap.arrayLength(length));
+    return isNeeded || heap.canSpare(slabBytes) ? fromNewSlab(length, slabBytes, false) : null;
+  }
+
   private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {
-    if (slabBytes > Math.max(SLAB_USUAL, Heap.arrayLength(denseCount(length) * length))
-        && !heap.canSpare(slabBytes)) {
-      return null;
-    }
     byte[] array = heap.allocate(slabBytes, usesReserve); // takes long, so without the lock
     synchronized (this) {
       return array == null ? null : cut(addSlab(array, length > SHARED_MAX).first, length);
