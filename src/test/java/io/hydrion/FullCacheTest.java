@@ -3,6 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.protocol.RespWriter;
@@ -589,6 +590,37 @@ class FullCacheTest extends FullCacheFixture {
       fill();
       assertThat(client.eval("return #redis.call('lpop','a',99)")).isEqualTo((long) count);
     }
+  }
+
+  /** None of them is long enough to be checked by itself. */
+  @ParameterizedTest
+  @ValueSource(strings = {"CONFIG GET", "COMMAND GETKEYS MGET", "WATCH", "DEL"})
+  void manyLongNames_inOneCommand_doNotOverflowTheHeap(String command) throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru --notify-keyspace-events KEA");
+    List<byte[]> all = new ArrayList<>(words(command).stream().map(Bytes::of).toList());
+    for (int i = 0; i < 48; i++) {
+      all.add(value(128 + i, 530_000));
+      client.set(all.getLast(), value(0, 1));
+    }
+    fill();
+
+    Throwable unused = // it may be refused, or closed
+        catchThrowable(
+            () -> client.sendCommand(all::getFirst, all.stream().skip(1).toArray(byte[][]::new)));
+
+    assertThat(reconnect().set("a", "b")).isEqualTo("OK");
+  }
+
+  @Test
+  void repliesThatAreCollectedFirst_evictForThat() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru");
+    for (int i = 0; i < 14; i++) {
+      client.sadd(Bytes.of("a"), value(i, MB));
+    }
+    fill();
+    assertThat(client.sunion(Bytes.of("a"), Bytes.of("a"))).hasSize(14);
+    fill();
+    assertThat(client.sscan("a", "0").getResult()).isNotEmpty();
   }
 
   @Test

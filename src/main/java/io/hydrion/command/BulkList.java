@@ -1,7 +1,9 @@
 package io.hydrion.command;
 
 import io.hydrion.memory.Heap;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -28,9 +30,24 @@ public final class BulkList {
   private long count;
   private boolean full;
 
+  /** How much of the heap its pages take, with the one that has found no room. */
+  private long heapBytes;
+
   /** Whether the heap has no room for more. */
   public boolean isFull() {
     return full;
+  }
+
+  /**
+   * Fails if the list is full. A cache then makes room and repeats the command, unless that needs
+   * more than a quarter of the heap.
+   */
+  public void requireWhole() {
+    if (full) {
+      throw heapBytes <= Heap.capacity() / 4
+          ? StoreFullException.beforeChanges(heapBytes + heapBytes / 4)
+          : new CommandError(TOO_LARGE);
+    }
   }
 
   public long bytes() {
@@ -71,6 +88,7 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
+    heapBytes += Heap.arrayLength(size);
     boolean usesReserve = Heap.isOrdinaryBuffer(fullPageBytes + size);
     byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size, usesReserve);
     full = next == null;
@@ -110,6 +128,7 @@ public final class BulkList {
     page = Bytes.EMPTY;
     length = 0;
     fullPageBytes = 0;
+    heapBytes = 0;
     count = 0;
   }
 

@@ -61,11 +61,8 @@ public final class ElementScan {
         && visited < options.count()
         && found.bytes() < ScanOptions.REPLY_BYTES
         && !found.isFull());
-    if (found.isFull()) {
-      out.error(BulkList.TOO_LARGE);
-    } else {
-      reply(out, cursor, found);
-    }
+    found.requireWhole();
+    reply(out, cursor, found);
   }
 
   private static void reply(RespWriter out, long cursor, BulkList found) {

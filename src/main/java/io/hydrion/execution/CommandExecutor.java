@@ -763,7 +763,7 @@ public final class CommandExecutor {
         if (stores.isUsed()) {
           request.worker().storeRules().begin(request);
         }
-        request.requireRoomForKeys();
+        request.requireRoomForNames();
         if (request.worker().isNested() && request.command().has(CommandFlags.DENYOOM)) {
           request.requireHeapWithinLimit();
         }

@@ -936,10 +936,10 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  private static boolean hasRoomForEvent(long nameBytes) {
-    boolean hasRoom = Request.hasRoomForName(nameBytes);
-    if (!hasRoom) {
-      LOG.warn("A keyspace event is not published: no room for a name of {} bytes", nameBytes);
+  private boolean hasRoomForEvent(long nameBytes) {
+    boolean hasRoom = Request.hasRoomForName(nameBytes) && !worker.changes().isOverflowing();
+    if (!hasRoom && worker.changes().recordDropped()) {
+      LOG.warn("Keyspace events are not published: no room for a name of {} bytes", nameBytes);
     }
     return hasRoom;
   }

@@ -39,6 +39,7 @@ public final class PostCommandTasks {
   private final Deque<DatabaseKey> ready = new ArrayDeque<>();
 
   private long bytes;
+  private boolean hasDropped;
 
   void add(Notice notice) {
     notices.add(notice);
@@ -65,6 +66,18 @@ public final class PostCommandTasks {
         && (bytes > Heap.capacity() / 3 || !Heap.hasRoomFor(SlabAllocator.SMALL_MAX));
   }
 
+  /** Whether so much waits to be published that one more event might overflow the heap. */
+  boolean isOverflowing() {
+    return bytes > Heap.uncheckedMax() / 2 && (hasDropped || Heap.isExhausted());
+  }
+
+  /** Records that an event has been dropped; true for the first since others were published. */
+  boolean recordDropped() {
+    boolean isFirst = !hasDropped;
+    hasDropped = true;
+    return isFirst;
+  }
+
   /** Records that blocked clients may now be served from a key. */
   void addReady(DatabaseKey key) {
     if (!ready.contains(key)) {
@@ -84,6 +97,7 @@ public final class PostCommandTasks {
     List<Notice> taken = List.copyOf(notices);
     notices.clear();
     bytes = 0;
+    hasDropped = false;
     return taken;
   }
 

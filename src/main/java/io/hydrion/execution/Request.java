@@ -36,9 +36,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +54,9 @@ public final class Request implements Arguments {
   private static final int POOLED_COPY_MIN = 256 * 1024;
 
   private static final int NAME_COPIES = 6;
+
+  /** A full server has to read and delete any number of keys or members of up to this length. */
+  private static final int USUAL_NAME_MAX = 1024;
 
   private static final int UNKNOWN = -1;
 
@@ -481,11 +486,36 @@ public final class Request implements Arguments {
     }
   }
 
-  /** Refuses a command whose keys are too long for the heap as it is. */
-  void requireRoomForKeys() {
+  /** Refuses a command whose keys or other names are too long for the heap as it is. */
+  void requireRoomForNames() {
     if (byteCount() > SlabAllocator.SMALL_MAX && !isReplaying()) {
       boolean unused = keys((i, flags) -> requireRoomForName(length(i)));
+      long copies = uncheckedCopyBytes();
+      if (copies > Heap.uncheckedMax() && !session.isPrimary() && !Heap.hasRoomFor(copies)) {
+        throw StoreFullException.beforeChanges(copies);
+      }
     }
+  }
+
+  /**
+   * How much of the heap it takes to copy the names that are too short to be checked one by one.
+   * Where a command stores its arguments, room has been made for those, and only its keys count.
+   */
+  private long uncheckedCopyBytes() {
+    long[] sum = {0};
+    int least = hasFlag(CommandFlags.WRITE | CommandFlags.READONLY) ? USUAL_NAME_MAX : 0;
+    IntConsumer add =
+        i ->
+            sum[0] +=
+                length(i) <= least || length(i) > SlabAllocator.SMALL_MAX
+                    ? 0
+                    : Heap.arrayLength(length(i));
+    if (hasFlag(CommandFlags.DENYOOM | CommandFlags.NO_MANDATORY_KEYS)) {
+      boolean unused = keys((i, flags) -> add.accept(i));
+    } else {
+      IntStream.range(1, argc).forEach(add);
+    }
+    return sum[0];
   }
 
   /** Writes the command as an array of bulk strings, which is how clients send it. */

@@ -197,6 +197,11 @@ public final class Heap {
     return Math.min(UNACCOUNTED_USUAL, capacity() / 4);
   }
 
+  /** How much one command may allocate in small pieces without asking: a quarter of the margin. */
+  public static long uncheckedMax() {
+    return reserve() / 2;
+  }
+
   private static long reserve() {
     return (Runtime.getRuntime().maxMemory() - capacity()) / 2;
   }

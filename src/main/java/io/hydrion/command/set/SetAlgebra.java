@@ -121,11 +121,8 @@ public final class SetAlgebra {
     } else {
       BulkList found = new BulkList();
       walk(operation, sets, found::add);
-      if (found.isFull()) {
-        out.error(BulkList.TOO_LARGE);
-      } else {
-        found.writeSetTo(out);
-      }
+      found.requireWhole();
+      found.writeSetTo(out);
     }
   }
 
