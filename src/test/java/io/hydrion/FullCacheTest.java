@@ -12,10 +12,12 @@ import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -23,6 +25,7 @@ import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
@@ -594,21 +597,41 @@ class FullCacheTest extends FullCacheFixture {
 
   /** None of them is long enough to be checked by itself. */
   @ParameterizedTest
-  @ValueSource(strings = {"CONFIG GET", "COMMAND GETKEYS MGET", "WATCH", "DEL"})
-  void manyLongNames_inOneCommand_doNotOverflowTheHeap(String command) throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru --notify-keyspace-events KEA");
-    List<byte[]> all = new ArrayList<>(words(command).stream().map(Bytes::of).toList());
+  @CsvSource({
+    "SET @ v, CONFIG GET, @",
+    "SET @ v, COMMAND GETKEYS MGET, @",
+    "SET @ v, SORT a, GET @",
+    "SET @ v, WATCH, @",
+    "SET @ v, DEL, @",
+    "HSET a @ v, HSET a, @ w",
+    "HSET a @ v, HDEL a, @",
+    "HSET a @ v, HEXPIRE a 99 FIELDS 48, @"
+  })
+  void manyLongNames_inOneCommand_doNotOverflowTheHeap(String store, String head, String each)
+      throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru --notify-keyspace-events KEAS");
+    StringJoiner command = new StringJoiner(" ").add(head);
     for (int i = 0; i < 48; i++) {
-      all.add(value(128 + i, 530_000));
-      client.set(all.getLast(), value(0, 1));
+      String name = i + "n".repeat(530_000);
+      call(store.replace("@", name));
+      command.add(each.replace("@", name));
     }
     fill();
 
-    Throwable unused = // it may be refused, or closed
-        catchThrowable(
-            () -> client.sendCommand(all::getFirst, all.stream().skip(1).toArray(byte[][]::new)));
+    Throwable unused = catchThrowable(() -> call(command.toString())); // refused, or closed
 
-    assertThat(reconnect().set("a", "b")).isEqualTo("OK");
+    assertThat(reconnect().set("b", "c")).isEqualTo("OK");
+  }
+
+  @Test
+  void manyLongMembers_areRemovedFromAFullServer() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy noeviction");
+    byte[][] members = new byte[22][];
+    Arrays.setAll(members, i -> value(i, 530_000));
+    client.sadd(Bytes.of("a"), members);
+    fill();
+
+    assertThat(client.srem(Bytes.of("a"), members)).isEqualTo(members.length);
   }
 
   @Test

@@ -90,6 +90,9 @@ public final class Database implements AggregateValue.Owner {
 
   private final List<byte[]> changedNames = new ArrayList<>();
 
+  /** The length of {@link #changedNames}, or {@link #NO_ROOM} once they have been dropped. */
+  private long changedNameBytes;
+
   /** What {@link #expiredNames} take, or {@link #NO_ROOM} once they have been dropped. */
   private long expiredNameBytes;
 
@@ -527,7 +530,8 @@ public final class Database implements AggregateValue.Owner {
   /** As {@link #set}, for a hash. */
   public HashValue hash(Entry entry) {
     require(entry, ValueType.HASH);
-    if (expiredNameBytes != 0 || !changedNames.isEmpty()) {
+    if (expiredNameBytes != 0 || changedNameBytes != 0 || !changedNames.isEmpty()) {
+      changedNameBytes = 0;
       expiredNameBytes = 0;
       expiredNames.clear();
       changedNames.clear();
@@ -709,9 +713,15 @@ public final class Database implements AggregateValue.Owner {
 
   /** Names a field that changes, by its argument, for {@link #changedFields}. */
   public void changesField(int argument) {
-    if (flags.notifiesFields() && hasRoomForEvent(request.length(argument))) {
-      changedNames.add(
-          Bytes.copy(request.bytes(), request.offset(argument), request.length(argument)));
+    if (flags.notifiesFields() && changedNameBytes != NO_ROOM) {
+      changedNameBytes += request.length(argument);
+      if (hasRoomForEvent(changedNameBytes)) {
+        changedNames.add(
+            Bytes.copy(request.bytes(), request.offset(argument), request.length(argument)));
+      } else {
+        changedNameBytes = NO_ROOM;
+        changedNames.clear();
+      }
     }
   }
 

@@ -71,7 +71,7 @@ public final class PostCommandTasks {
     return bytes > Heap.uncheckedMax() / 2 && (hasDropped || Heap.isExhausted());
   }
 
-  /** Records that an event has been dropped; true for the first since others were published. */
+  /** Records that an event has been dropped; true for the first of its command. */
   boolean recordDropped() {
     boolean isFirst = !hasDropped;
     hasDropped = true;
@@ -86,18 +86,18 @@ public final class PostCommandTasks {
   }
 
   public boolean isEmpty() {
-    return notices.isEmpty() && ready.isEmpty();
+    return notices.isEmpty() && ready.isEmpty() && !hasDropped;
   }
 
   /** Removes and returns all notices, in order. */
   List<Notice> takeNotices() {
+    hasDropped = false;
     if (notices.isEmpty()) {
       return List.of();
     }
     List<Notice> taken = List.copyOf(notices);
     notices.clear();
     bytes = 0;
-    hasDropped = false;
     return taken;
   }
 
@@ -117,6 +117,7 @@ public final class PostCommandTasks {
   void clear() {
     notices.clear();
     bytes = 0;
+    hasDropped = false;
     ready.clear();
   }
 }

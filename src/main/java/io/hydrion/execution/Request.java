@@ -502,6 +502,11 @@ public final class Request implements Arguments {
    * Where a command stores its arguments, room has been made for those, and only its keys count.
    */
   private long uncheckedCopyBytes() {
+    if (isWrite()
+        && !hasFlag(CommandFlags.DENYOOM | CommandFlags.BLOCKING)
+        && !keyspace().stores().isUsed()) {
+      return 0; // a removal copies names only for its events, which ask for themselves
+    }
     long[] sum = {0};
     int least = hasFlag(CommandFlags.WRITE | CommandFlags.READONLY) ? USUAL_NAME_MAX : 0;
     IntConsumer add =

@@ -21,6 +21,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -750,15 +751,22 @@ public final class ColdKeys {
     }
   }
 
-  /** The stubs of some keys on disk, from a random one on. Needs no lock. */
+  /**
+   * The stubs of some keys on disk, from a random one on; fewer if they are long. Needs no lock.
+   */
   public List<Entry> sample(int count, RandomGenerator random) {
     List<Entry> stubs = new ArrayList<>();
     int slot = shard.firstSlot() + random.nextInt(shard.slots());
     byte[] middle = TierKey.start(id, slot, random.nextLong(TierKey.ORDERS));
+    BooleanSupplier wantsMore =
+        () ->
+            stubs.size() < count
+                && stubs.stream().mapToLong(Entry::keyLength).sum() < Heap.uncheckedMax() / 2;
     Predicate<Entry> collector =
-        stub -> stubs.add(ColdRecord.withAccess(stub, readAccess(stub))) && stubs.size() < count;
+        stub ->
+            stubs.add(ColdRecord.withAccess(stub, readAccess(stub))) && wantsMore.getAsBoolean();
     scan(disk.current(), middle, end(), collector);
-    if (stubs.size() < count) {
+    if (wantsMore.getAsBoolean()) {
       scan(disk.current(), TierKey.start(id, 0, 0), middle, collector);
     }
     return stubs;

@@ -212,6 +212,9 @@ public final class SortCommand {
       return 1;
     }
     if (request.is(i, "get") && rest >= 1) {
+      if (wanted.isEmpty()) {
+        MemoryCheck.forArguments(request); // all patterns are kept
+      }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
         throw new CommandError("ERR GET option of SORT" + DENIED);

@@ -179,7 +179,8 @@ public final class ListBatchMoves {
     from.seek(first);
     long bytes = ListCommands.replyBytes(from, n);
     out.expect(bytes);
-    MemoryCheck.forBytes((long) n * BYTES_AN_ELEMENT + 2 * bytes);
+    // A long copy may take twice its length, and the target needs its room beside that.
+    MemoryCheck.forBytes((long) n * BYTES_AN_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
     if (isReversed) {
