@@ -159,6 +159,7 @@ class FullCacheReplyTest extends FullCacheFixture {
   @Test
   void scriptsAndPipelines_getRoomForManyLargeElements() throws IOException {
     startWithHttp();
+    client.configSet("busy-reply-threshold", "0"); // on a slow machine, making room takes seconds
     String eval = "[\"EVAL\",\"%s\",1,\"a\"]";
     assertEachPopsFourteen("", eval.formatted("return redis.call('lpop',KEYS[1],14)"));
     assertEachPopsFourteen(

@@ -47,6 +47,8 @@ public final class Heap {
   static final long UNACCOUNTED_USUAL = 56L << 20;
 
   private static final long POLL_NS = 100_000;
+  private static final long BACKOFF_NS = 1_000_000_000;
+  private static final long NEVER = Long.MIN_VALUE;
 
   private static final List<LongSupplier> HOLDERS = new CopyOnWriteArrayList<>();
   private static final Object LOCK = new Object();
@@ -56,6 +58,13 @@ public final class Heap {
 
   /** Held while an array is admitted, so that two threads do not rely on the same free memory. */
   private static final Object ADMISSION = new Object();
+
+  /**
+   * When collections last found no room for a short array even in the reserve, unless a long one
+   * has fitted since. The next ones fail at once for a while, instead of waiting for two cycles
+   * each.
+   */
+  private static volatile long exhaustedAtNs = NEVER;
 
   // Guarded by LOCK.
 
@@ -116,6 +125,9 @@ public final class Heap {
 
   private static boolean fitsInOnePiece(long bytes, long marginBytes) {
     boolean fits = fits(bytes - marginBytes);
+    if (fits && bytes >= REGION) {
+      exhaustedAtNs = NEVER;
+    }
     if (fits && bytes >= REGION / 2) {
       HeapTrimmer.prepareFor(bytes);
     }
@@ -241,7 +253,14 @@ public final class Heap {
 
   private static <T> @Nullable T admit(long length, long marginBytes, Supplier<T> allocation) {
     long needed = length - marginBytes;
+    boolean backsOff = length < REGION && marginBytes == reserve() && HeapTrimmer.isRunning();
+    if (backsOff && wasJustExhausted() && !fitsBesideGarbage(needed)) {
+      return null;
+    }
     if (!fits(needed)) { // this may wait for a cycle, which should not hold up others
+      if (backsOff) {
+        exhaustedAtNs = System.nanoTime();
+      }
       return null;
     }
     synchronized (ADMISSION) {
@@ -263,6 +282,11 @@ public final class Heap {
     } finally {
       ALLOCATING.addAndGet(-length);
     }
+  }
+
+  private static boolean wasJustExhausted() {
+    long since = exhaustedAtNs;
+    return since != NEVER && System.nanoTime() - since < BACKOFF_NS;
   }
 
   /** The length of an array for this many bytes that uses all of the regions that it takes. */

@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
+import java.lang.management.ManagementFactory;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -113,6 +114,51 @@ class HeapTest {
       await("the heap shrinks again")
           .atMost(Duration.ofMinutes(1))
           .until(() -> Runtime.getRuntime().totalMemory() < 128 << 20);
+    }
+  }
+
+  @Test
+  void smallArraysInAnExhaustedHeap_doNotEachWaitForACycle() throws Exception {
+    runInSmallHeap(
+        Thrashing.class,
+        "-Xmn16m",
+        "-XX:-G1UseAdaptiveIHOP",
+        "-XX:InitiatingHeapOccupancyPercent=100",
+        "-XX:+ExplicitGCInvokesConcurrent");
+  }
+
+  /** Defragmentation asks like this, once for each of thousands of chunks. */
+  static final class Thrashing {
+    private static final int CHUNK = 64 << 10;
+    private static final int ATTEMPTS = 400;
+
+    static void main() {
+      HeapTrimmer.start();
+      await().until(HeapTrimmer::isRunning);
+      List<byte[]> ballast = new ArrayList<>();
+      fill(ballast, Heap.capacity());
+      for (byte[] chunk; (chunk = Heap.tryBytes(CHUNK, true)) != null; ) {
+        ballast.add(chunk);
+      }
+      long before = cycles();
+
+      for (int i = 0; i < ATTEMPTS; i++) {
+        ballast.set(ballast.size() - 1, new byte[CHUNK]); // others go on making a little garbage
+        ballast.addFirst(Heap.tryBytes(CHUNK, true));
+      }
+
+      assertThat(cycles() - before).isLessThan(ATTEMPTS / 4);
+      ballast.clear();
+      HeapTrimmer.awaitNewCycle();
+      assertThat(Heap.tryBytes(CHUNK, true)).isNotNull();
+    }
+
+    private static long cycles() {
+      return ManagementFactory.getGarbageCollectorMXBeans().stream()
+          .filter(collector -> collector.getName().equals("G1 Concurrent GC"))
+          .mapToLong(collector -> collector.getCollectionCount() / 2) // it counts their pauses
+          .findAny()
+          .orElseThrow();
     }
   }
 
