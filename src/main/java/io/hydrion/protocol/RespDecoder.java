@@ -96,6 +96,15 @@ public final class RespDecoder {
   }
 
   /**
+   * A guess of the incomplete command's length: the rest of its arguments are like those that are
+   * complete.
+   */
+  public long estimatedLength() {
+    long rest = open == 0 ? 0 : (long) resume / open * Math.max(0, remaining - 1);
+    return Math.max(declaredLength(), resume) + rest;
+  }
+
+  /**
    * Gives up the incomplete command, within an argument.
    *
    * @return what to pass instead of its bytes up to {@link #declaredLength}

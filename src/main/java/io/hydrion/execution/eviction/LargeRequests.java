@@ -34,6 +34,12 @@ public final class LargeRequests {
   /** Smaller requests wait only for the clients' allowance, not for the heap. */
   public static final int LARGE_BYTES = 256 * 1024;
 
+  /** How much to read of a request that may have to wait {@linkplain #isCrowded in a crowd}. */
+  public static final int PEEK_BYTES = 2048;
+
+  /** What a waiting client may hold after one usual read. */
+  private static final int READ_BYTES = 64 * 1024;
+
   /** A request has stalled when less than this arrives within {@link #PATIENCE_MILLIS}. */
   public static final int PROGRESS_BYTES = 64 * 1024;
 
@@ -97,6 +103,9 @@ public final class LargeRequests {
   /** Whose turn it is; null: nobody's, and nobody waits. Changed under the lock. */
   private volatile @Nullable Sender current;
 
+  /** Changed under the lock. */
+  private volatile boolean isCrowded;
+
   @GuardedBy("this")
   private long turnBeganMillis;
 
@@ -134,6 +143,7 @@ public final class LargeRequests {
         Waiter waiter = new Waiter(sender, sender.flow(), bytes, wastedMillis);
         waiters.put(sender, waiter);
         queue.add(waiter.flow, sender);
+        updateCrowded();
       }
       return current == sender;
     }
@@ -190,6 +200,16 @@ public final class LargeRequests {
   /** How many clients are not read from until there is memory for their requests. */
   public synchronized int waiting() {
     return waiters.size();
+  }
+
+  /** Whether so many wait that further requests should stay in the kernel until their turn. */
+  public boolean isCrowded() {
+    return isCrowded;
+  }
+
+  @GuardedBy("this")
+  private void updateCrowded() {
+    isCrowded = (long) READ_BYTES * waiters.size() > clients.bound() / 32;
   }
 
   /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
@@ -298,6 +318,7 @@ public final class LargeRequests {
     Waiter waiter = waiters.remove(sender);
     if (waiter != null) {
       queue.remove(waiter.flow, sender);
+      updateCrowded();
       sender.resume(isExempt);
     }
   }

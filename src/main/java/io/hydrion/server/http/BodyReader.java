@@ -10,11 +10,8 @@ import io.vertx.ext.web.handler.HttpException;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Appends the body of a request to a buffer. Vert.x copies each chunk that it sees, so the decoders
- * {@link #offer} them here first. Belongs to the event loop of its connection.
- */
-final class BodyReader {
+/** Appends the body of a request to a buffer. */
+final class BodyReader implements BodySink {
   /** Room after a body, for the rest of its command. */
   private static final int TRAILING_BYTES = 2048;
 
@@ -76,13 +73,8 @@ final class BodyReader {
     return !isClosed;
   }
 
-  /**
-   * Copies a chunk, unless Vert.x has yet to deliver an earlier one.
-   *
-   * @param offset where it begins in the body
-   * @return whether it has been taken
-   */
-  boolean offer(long offset, ByteBuf chunk) {
+  @Override
+  public boolean offer(long offset, ByteBuf chunk) {
     boolean isNext = offset == length;
     if (isNext) {
       ((HttpServerRequestInternal) context.request()).context().dispatch(chunk, this::take);
@@ -122,15 +114,11 @@ final class BodyReader {
     return isAdmitted;
   }
 
-  /** Aims for the declared end of the body, but is at most four times what has arrived. */
   private long capacity() {
     if (declared < length) {
       return Math.min(2 * length, lengthMax) + TRAILING_BYTES;
     }
-    long capacity = Math.min(declared, lengthMax);
-    while (capacity > 4 * length) {
-      capacity = (capacity + 3) / 4;
-    }
+    long capacity = OutputBuffer.capacityTowards(Math.min(declared, lengthMax), length);
     return capacity + (length < TRAILED_MIN ? 0 : TRAILING_BYTES);
   }
 
@@ -190,8 +178,8 @@ final class BodyReader {
     context.fail(why instanceof OutOfMemoryError ? OutputBuffer.outOfMemory() : why);
   }
 
-  /** Ignores whatever else arrives. */
-  void close() {
+  @Override
+  public void close() {
     isClosed = true;
     memory.removeReader(context.request(), this);
     releaseParked();

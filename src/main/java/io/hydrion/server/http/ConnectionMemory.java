@@ -76,7 +76,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private final Set<BodyAdmission> arriving = new HashSet<>();
 
   /** Who reads the body of each request, by its stream's id. */
-  private final Int2ObjectMap<BodyReader> readers = new Int2ObjectOpenHashMap<>(1);
+  private final Int2ObjectMap<BodySink> readers = new Int2ObjectOpenHashMap<>(1);
 
   private @Nullable RequestDecoder decoder;
   private @Nullable Http2ConnectionHandler http2;
@@ -260,7 +260,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** The connection has ended. */
   void release() {
-    List.copyOf(readers.values()).forEach(BodyReader::close);
+    List.copyOf(readers.values()).forEach(BodySink::close);
     clients.forget(account);
   }
 
@@ -302,11 +302,11 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   }
 
   /** Offers the chunks of a request's body to a reader, until {@link #removeReader}. */
-  void addReader(HttpServerRequest request, BodyReader reader) {
+  void addReader(HttpServerRequest request, BodySink reader) {
     readers.put(request.streamId(), reader);
   }
 
-  void removeReader(HttpServerRequest request, BodyReader reader) {
+  void removeReader(HttpServerRequest request, BodySink reader) {
     readers.remove(request.streamId(), reader);
   }
 
@@ -332,6 +332,11 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       arriving.remove(body);
     }
     reportDeadline();
+  }
+
+  /** Whether the next read may begin a body that has to wait, and ends all reading. */
+  boolean mayPauseSoon() {
+    return http2 == null && arriving.isEmpty();
   }
 
   /** Runs a step that may keep the event loop from reading, which is not the client's fault. */

@@ -274,6 +274,16 @@ public final class Exchange {
         });
   }
 
+  /** Offers the chunks of the body to a sink, and closes that when the response ends. */
+  public void divertBody(BodySink sink) {
+    connection.memory().addReader(request(), sink);
+    onEnd(
+        () -> {
+          connection.memory().removeReader(request(), sink);
+          sink.close();
+        });
+  }
+
   private boolean isReceivingBody() {
     return reader != null && reader.isOpen();
   }
@@ -338,7 +348,7 @@ public final class Exchange {
   }
 
   /** As {@link #requireRoom}, for an array that may come from the pool. */
-  void requireBuffer(long length) {
+  public void requireBuffer(long length) {
     long missing = BufferPool.has(length) ? 0 : length;
     if (missing >= BufferPool.POOLED_MIN && missing < Reclaimer.LARGE_BYTES && Heap.isShort()) {
       boolean unused = makeRoom(Reclaimer.LARGE_BYTES); // many short ones would use up the reserve

@@ -18,7 +18,7 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers DATA frames to their {@link BodyReader}, and knows the memory of those that Vert.x keeps
+ * Offers DATA frames to their {@link BodySink}, and knows the memory of those that Vert.x keeps
  * for paused requests. The window bounds their bytes, but each may have only one. Belongs to its
  * event loop.
  */
@@ -34,7 +34,7 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
   private final Http2ConnectionDecoder decoder;
   private final Map<Http2Stream, Frames> byStream = new HashMap<>();
 
-  private final IntFunction<@Nullable BodyReader> readers;
+  private final IntFunction<@Nullable BodySink> readers;
 
   /** How many bytes of DATA a stream has had. */
   private final Http2Connection.PropertyKey offsets;
@@ -42,7 +42,7 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
   /**
    * @param readers who reads the body of a stream, by its id
    */
-  Http2Backlog(Http2ConnectionDecoder decoder, IntFunction<@Nullable BodyReader> readers) {
+  Http2Backlog(Http2ConnectionDecoder decoder, IntFunction<@Nullable BodySink> readers) {
     super(decoder.frameListener());
     this.decoder = decoder;
     this.readers = readers;
@@ -78,7 +78,7 @@ final class Http2Backlog extends Http2FrameListenerDecorator {
     }
     long offset = requireNonNullElse(stream.<Long>getProperty(offsets), 0L);
     stream.setProperty(offsets, offset + data.readableBytes());
-    BodyReader body = readers.apply(streamId);
+    BodySink body = readers.apply(streamId);
     return body != null && body.offer(offset, data);
   }
 

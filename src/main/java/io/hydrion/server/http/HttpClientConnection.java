@@ -1,5 +1,6 @@
 package io.hydrion.server.http;
 
+import io.hydrion.execution.eviction.LargeRequests;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
@@ -134,6 +135,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
+    channel.config().setRecvByteBufAllocator(new LimitedReadAllocator(this::readBytesMax));
     if (refusal != null) { // no limit counts it, so it must not stay
       var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
     }
@@ -150,6 +152,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
+  }
+
+  private int readBytesMax() {
+    return backend.reclaimer().largeRequests().isCrowded() && memory().mayPauseSoon()
+        ? LargeRequests.PEEK_BYTES
+        : Integer.MAX_VALUE;
   }
 
   /** The names of users in the client's certificate. */

@@ -97,8 +97,17 @@ public final class OutputBuffer {
     }
   }
 
+  /** A capacity that aims for a declared length, but is at most four times what has arrived. */
+  public static long capacityTowards(long declared, long arrived) {
+    long capacity = declared;
+    while (capacity > 4 * arrived) {
+      capacity = (capacity + 3) / 4;
+    }
+    return capacity;
+  }
+
   /** Moves the bytes to an array of at least this length. */
-  void resize(long wanted) {
+  public void resize(long wanted) {
     if (wanted > Integer.MAX_VALUE - 128) {
       throw outOfMemory();
     }
@@ -139,7 +148,7 @@ public final class OutputBuffer {
     return add(a, 0, a.length);
   }
 
-  void add(ByteBuf chunk) {
+  public void add(ByteBuf chunk) {
     int count = chunk.readableBytes();
     reserve(count);
     chunk.getBytes(chunk.readerIndex(), bytes, length, count);

@@ -35,7 +35,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     long bytes;
   }
 
-  private final Supplier<@Nullable BodyReader> reader;
+  private final Supplier<@Nullable BodySink> reader;
   private final Deque<Waiting> waiting = new ArrayDeque<>();
   private long waitingBytes;
 
@@ -58,7 +58,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   /**
    * @param reader who reads the body of the request being served
    */
-  RequestDecoder(HttpServerOptions options, Supplier<@Nullable BodyReader> reader) {
+  RequestDecoder(HttpServerOptions options, Supplier<@Nullable BodySink> reader) {
     super(options);
     this.reader = reader;
   }
@@ -125,7 +125,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
   private boolean divert(HttpContent chunk) {
     long offset = bodyBytes;
     bodyBytes += chunk.content().readableBytes();
-    BodyReader body = waiting.isEmpty() ? reader.get() : null;
+    BodySink body = waiting.isEmpty() ? reader.get() : null;
     return body != null && chunk.decoderResult().isSuccess() && body.offer(offset, chunk.content());
   }
 

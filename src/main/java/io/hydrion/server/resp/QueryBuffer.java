@@ -34,7 +34,7 @@ final class QueryBuffer implements LargeRequests.Sender {
   private final Session session;
   private final Channel channel;
   private final Runnable readOn;
-  private final ReadAllocator reads = new ReadAllocator();
+  private final ReadAllocator reads;
   private byte[] array = Bytes.EMPTY;
   private int from;
   private int to;
@@ -62,6 +62,7 @@ final class QueryBuffer implements LargeRequests.Sender {
     this.session = session;
     this.channel = channel;
     this.readOn = readOn;
+    reads = new ReadAllocator(backend.reclaimer().largeRequests());
     channel.config().setRecvByteBufAllocator(reads);
   }
 
@@ -285,13 +286,17 @@ final class QueryBuffer implements LargeRequests.Sender {
 
   /** Whether there is memory for a command this long; if not, nothing is read until there is. */
   private boolean isAdmitted(long commandBytes) {
+    LargeRequests requests = backend.reclaimer().largeRequests();
     long bytes = commandBytes + session.queuedBytes();
+    if (requests.isCrowded()) { // one with many short arguments would wait only once it holds much
+      bytes = Math.max(bytes, Math.min(session.decoder().estimatedLength(), LargeRequests.LARGE_BYTES - 1));
+    }
     if (bytes < LargeRequests.MEDIUM_BYTES || isExempt) {
       return true;
     }
     boolean isFirst = !hasAsked;
     hasAsked = true;
-    boolean isAdmitted = backend.reclaimer().largeRequests().admits(this, bytes);
+    boolean isAdmitted = requests.admits(this, bytes);
     if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
       reads.setExact(true); // it asks again when its array is full
     }

@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.execution.eviction.LargeRequests;
 import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
 
@@ -16,6 +17,11 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
    */
   private static final int READS_MAX = 5;
 
+  /** So many short reads take any request that need not wait. */
+  private static final int PEEKS_MAX = LargeRequests.MEDIUM_BYTES / LargeRequests.PEEK_BYTES;
+
+  private final LargeRequests largeRequests;
+
   private boolean isLarge;
 
   private boolean isWithinValue;
@@ -25,8 +31,9 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   /** How many bytes the incomplete command is known to lack, and has room for. */
   private long missing;
 
-  ReadAllocator() {
-    super(READS_MAX);
+  ReadAllocator(LargeRequests largeRequests) {
+    super(PEEKS_MAX);
+    this.largeRequests = largeRequests;
   }
 
   /**
@@ -52,12 +59,15 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
     return new MaxMessageHandle() {
       @Override
       public boolean continueReading(UncheckedBooleanSupplier hasMore) {
-        return isWithinValue && super.continueReading(hasMore);
+        int most = isWithinValue ? READS_MAX * LARGE_BYTES : SMALL_BYTES;
+        return totalBytesRead() < most && super.continueReading(hasMore);
       }
 
       @Override
       public int guess() {
-        if (isExact) {
+        if (largeRequests.isCrowded()) {
+          return Math.clamp(missing, LargeRequests.PEEK_BYTES, LARGE_BYTES);
+        } else if (isExact) {
           return Math.clamp(missing, SMALL_BYTES, LARGE_BYTES);
         }
         return isLarge ? LARGE_BYTES : SMALL_BYTES;
