@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.audit.LogTags;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.QueuedCommand;
@@ -46,6 +47,7 @@ public final class BackgroundWork {
   private record Job(
       Session session,
       QueuedCommand command,
+      boolean isRetained,
       long shards,
       long redacted,
       long beganNanos,
@@ -66,9 +68,10 @@ public final class BackgroundWork {
   /** Starts the work that a command needs; its locks are held. */
   void begin(Request request, Request.Work work) {
     Session session = request.session();
+    QueuedCommand retained = request.retained();
     QueuedCommand command;
     try {
-      command = request.queue();
+      command = retained != null ? retained : request.queue();
     } catch (StoreFullException e) { // other threads have taken the room that was made for it
       LOG.warn("Closing client {}: no room for its waiting command", session.address());
       work.last().run();
@@ -79,6 +82,7 @@ public final class BackgroundWork {
         new Job(
             session,
             command,
+            retained != null,
             request.shardSet(),
             request.redacted(),
             context.clock().nanos(),
@@ -99,6 +103,9 @@ public final class BackgroundWork {
     try {
       for (Request.Work work = first; work != null; ) {
         work = runOnce(job, work);
+      }
+      if (!job.isRetained) { // else a task that was given up may still read it
+        BufferPool.release(job.command.bytes());
       }
     } catch (RejectedExecutionException e) {
       // The client's I/O thread has shut down.

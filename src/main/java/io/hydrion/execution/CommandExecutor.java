@@ -403,7 +403,7 @@ public final class CommandExecutor {
         return null;
       }
       context.waiters().remove(waiter);
-      return copyReply(request, out);
+      return copyReply(request, out, false);
     } finally {
       out.clear();
       request.clear();
@@ -433,7 +433,7 @@ public final class CommandExecutor {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
       invoke(worker, request, handler, out);
-      return request.waits() ? null : copyReply(request, out);
+      return request.waits() ? null : copyReply(request, out, false);
     } finally {
       worker.locks().release();
     }
@@ -447,8 +447,9 @@ public final class CommandExecutor {
         worker.storeRules().prefetch(request);
       }
       awaitAllowed(worker, request);
+      long changes = worker.stats().dirty;
       invokeWithRoom(worker, request, worker.out());
-      return copyReply(request, worker.out());
+      return copyReply(request, worker.out(), worker.stats().dirty != changes);
     } finally {
       LogTags.swap(outer);
       worker.locks().release();
@@ -456,14 +457,14 @@ public final class CommandExecutor {
   }
 
   /** Closes the client if the heap has no room for the copy. */
-  private byte[] copyReply(Request request, RespWriter out) {
+  private byte[] copyReply(Request request, RespWriter out, boolean isOfWritingScript) {
     byte[] reply = BufferPool.tryAllocate(out.length());
     if (reply == null) {
       boolean unused =
           context
               .reclaim()
               .get()
-              .makeRoomNested(request, out.length() + (long) SlabAllocator.SMALL_MAX);
+              .makeRoomForResult(request, out.length() + (long) SlabAllocator.SMALL_MAX, isOfWritingScript);
       request.worker().effects().append(); // the evictions
       reply = BufferPool.tryAllocate(out.length());
     }

@@ -23,6 +23,12 @@ public interface DirectReclaim {
   boolean makeRoomForScript(Request script, long bytes, long replyBytes);
 
   /**
+   * As above, for the result of a script. One that has written may evict more: it cannot run again,
+   * and its result may hold what it has removed.
+   */
+  boolean makeRoomForResult(Request script, long bytes, boolean hasWritten);
+
+  /**
    * As above, before a write: for its arguments, and for what earlier ones have stored in excess.
    */
   void prepareNested(Request request);

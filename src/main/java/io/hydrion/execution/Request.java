@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import java.nio.ByteBuffer;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
@@ -78,6 +79,7 @@ public final class Request implements Arguments {
   private boolean waits;
   private @Nullable Wait wait;
   private @Nullable Work work;
+  private @Nullable QueuedCommand retained;
   private CommandSpec command;
   private Session session;
 
@@ -149,6 +151,7 @@ public final class Request implements Arguments {
   }
 
   private void forgetWait() {
+    retained = null;
     if (waits) {
       waits = false;
       wait = null;
@@ -681,6 +684,23 @@ public final class Request implements Arguments {
   public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
     work = new Work(task, then, last, isWrite());
+  }
+
+  /**
+   * An argument for the task of {@link #await}, which must not change it. It lies in the copy that a
+   * waiting command needs anyway.
+   *
+   * @throws StoreFullException when the heap has no room for that
+   */
+  public ByteBuffer retain(int i) {
+    QueuedCommand copy = queue();
+    retained = copy;
+    return ByteBuffer.wrap(copy.bytes()).slice(copy.offsets()[i], length(i));
+  }
+
+  /** The copy that {@link #retain} has made. */
+  @Nullable QueuedCommand retained() {
+    return retained;
   }
 
   /** Marks the command as a retry or continuation: the client is already waiting. */

@@ -1,5 +1,16 @@
 package io.hydrion.memory;
 
+import io.vertx.core.http.HttpVersion;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpClientResponse;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.http.HttpClient;
+import io.hydrion.event.proto.Proto;
+import com.google.protobuf.ByteString;
+import java.util.List;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.Vertx;
+import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
@@ -80,6 +91,7 @@ class LargeValueGarbageTest {
     "0, XADD x MAXLEN 1 * f @; XRANGE x - +",
     "0, CACHE.SET k @ text/html; CACHE.GET k",
     "0, MULTI; SET k @; GET k; EXEC",
+    "1, EVENT.APPEND s @",
     "1, 'EVAL redis.call(\"set\",KEYS[1],ARGV[1]) 1 k @'",
     "1, 'SET k @; EVAL return(redis.call(\"get\",KEYS[1])) 1 k'"
   })
@@ -133,6 +145,53 @@ class LargeValueGarbageTest {
           };
       assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
           .isLessThan(0.5);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"Append", "AppendMany"})
+  void grpc_allocatesOnlyTheEvent(String method) throws Throwable {
+    Vertx vertx = Vertx.vertx();
+    try {
+      HttpClient http =
+          vertx.createHttpClient(
+              new HttpClientOptions()
+                  .setProtocolVersion(HttpVersion.HTTP_2)
+                  .setHttp2ClearTextUpgrade(false)
+                  .setDefaultHost("127.0.0.1")
+                  .setDefaultPort(server.httpPort()));
+      for (int size : SIZES) {
+        String stream = "s" + size;
+        Proto.AppendRequest one =
+            Proto.AppendRequest.newBuilder()
+                .setStreamId(stream)
+                .setData(ByteString.copyFromUtf8("v".repeat(size)))
+                .build();
+        byte[] message =
+            method.equals("Append")
+                ? one.toByteArray()
+                : Proto.AppendBatch.newBuilder().addEvents(one).build().toByteArray();
+        Buffer body =
+            Buffer.buffer().appendByte((byte) 0).appendInt(message.length).appendBytes(message);
+        Executable round =
+            () ->
+                http.request(HttpMethod.POST, "/eventstore.EventStore/" + method)
+                    .compose(
+                        request ->
+                            request
+                                .putHeader("content-type", "application/grpc")
+                                .send(body)
+                                .compose(HttpClientResponse::body))
+                    .await();
+
+        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+            .isLessThan(1.6);
+        assertThat((List<?>) server.client().call("EVENT.INFO", stream))
+            .element(1)
+            .isEqualTo((long) ROUNDS);
+      }
+    } finally {
+      vertx.close().await();
     }
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.event.http;
 
+import io.hydrion.event.proto.EventMessages.Append;
 import io.hydrion.audit.Actor;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
@@ -50,7 +51,7 @@ final class AppendCall {
   void begin() {
     call.request.pause();
     call.receiveEach(
-        message -> take(EventMessages.batch(message), message.length),
+        message -> take(EventMessages.batch(message), message.size()),
         () -> {
           hasEnded = true;
           respond();
@@ -58,7 +59,7 @@ final class AppendCall {
     call.request.fetch(PENDING_MAX);
   }
 
-  private void take(List<Proto.AppendRequest> appends, int messageBytes) {
+  private void take(List<Append> appends, int messageBytes) {
     int count = appends.size();
     Batch batch =
         new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
@@ -80,9 +81,9 @@ final class AppendCall {
             call.exchange::execute);
   }
 
-  private void submit(EventStore store, List<Proto.AppendRequest> appends, Batch batch) {
+  private void submit(EventStore store, List<Append> appends, Batch batch) {
     HttpException refusal =
-        charge(appends.stream().mapToInt(append -> Math.max(1, append.getEventsCount())).sum());
+        charge(appends.stream().mapToInt(append -> Math.max(1, append.events().size())).sum());
     for (int i = 0; i < appends.size(); i++) {
       int index = i;
       (refusal == null
@@ -112,10 +113,10 @@ final class AppendCall {
     return new HttpException(429, refusal.error());
   }
 
-  private CompletableFuture<AppendResult> append(EventStore store, Proto.AppendRequest append) {
+  private CompletableFuture<AppendResult> append(EventStore store, Append append) {
     try {
-      EventPermission.APPEND.check(call.exchange, append.getStreamId());
-      return EventMessages.append(store, append);
+      EventPermission.APPEND.check(call.exchange, append.stream());
+      return append.submitTo(store);
     } catch (IllegalArgumentException | HttpException e) {
       return CompletableFuture.failedFuture(e);
     }

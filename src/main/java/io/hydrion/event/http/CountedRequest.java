@@ -1,5 +1,15 @@
 package io.hydrion.event.http;
 
+import java.util.Deque;
+import java.util.ArrayDeque;
+import java.nio.ByteBuffer;
+import io.vertx.ext.web.handler.HttpException;
+import io.vertx.core.internal.buffer.BufferInternal;
+import io.netty.buffer.ByteBuf;
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.BodySink;
+import static java.util.Objects.requireNonNull;
 import io.hydrion.server.http.Exchange;
 import io.netty.handler.codec.http2.Http2Error;
 import io.vertx.core.Handler;
@@ -10,23 +20,36 @@ import io.vertx.core.internal.http.HttpServerRequestWrapper;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request of a gRPC call, whose bytes count as the client's memory from their arrival: Vert.x
- * collects them, and shows only whole messages. Belongs to an event loop.
+ * The request of a gRPC call. It collects each message in a pooled buffer, which counts as the
+ * client's memory, and shows Vert.x only whole ones. Belongs to an event loop.
  */
-final class CountedRequest extends HttpServerRequestWrapper {
+final class CountedRequest extends HttpServerRequestWrapper implements BodySink {
   /** Bounds a request for reflection, and is more than its one response takes. */
   private static final int REFLECTION_BYTES_MAX = 32 * 1024;
 
   /** A message's flag and length. */
   private static final int PREFIX_BYTES = 5;
 
+  /** What a message takes besides its bytes while it waits. */
+  private static final int MESSAGE_BYTES = 256;
+
   final Exchange exchange;
   private final boolean isReflection;
 
-  /** The bytes that have arrived, and are in no message that has been taken. */
-  private long untaken;
+  /** The messages that Vert.x has got, and that have not been released; oldest first. */
+  private final Deque<OutputBuffer> passed = new ArrayDeque<>();
 
-  private int firstLength;
+  private long passedBytes;
+  private @Nullable Handler<Buffer> decoder;
+
+  /** The incomplete message, with its prefix. */
+  private OutputBuffer message = new OutputBuffer(0);
+
+  /** Its whole length, as far as that is known. */
+  private int declared = PREFIX_BYTES;
+
+  private long arrivedBytes;
+  private boolean isPaused;
   private boolean isRefused;
 
   CountedRequest(Exchange exchange, boolean isReflection) {
@@ -37,7 +60,8 @@ final class CountedRequest extends HttpServerRequestWrapper {
 
   @Override
   public HttpServerRequest handler(@Nullable Handler<Buffer> handler) {
-    delegate.handler(handler == null ? null : chunk -> pass(chunk, handler));
+    decoder = handler;
+    delegate.handler(chunk -> take(((BufferInternal) chunk).getByteBuf()));
     return this;
   }
 
@@ -60,44 +84,84 @@ final class CountedRequest extends HttpServerRequestWrapper {
 
   @Override
   public HttpServerRequest pause() {
+    isPaused = true;
     exchange.endTurn(); // the client has not stalled; it asks again with its next bytes
     return isEnded() ? this : super.pause();
   }
 
   @Override
   public HttpServerRequest resume() {
+    isPaused = false;
     return isEnded() ? this : super.resume();
   }
 
-  private void pass(Buffer chunk, Handler<Buffer> handler) {
-    if (isOver()) {
-      return;
+  @Override
+  public boolean offer(long offset, ByteBuf chunk) {
+    boolean isNext = offset == arrivedBytes && !isPaused;
+    if (isNext) {
+      context().dispatch(chunk.slice(), this::take);
     }
-    long before = untaken;
-    untaken += chunk.length();
-    if (isReflection) {
-      exchange.holdWithRequest(before == 0 && untaken > 0 ? 2 * REFLECTION_BYTES_MAX : 0);
-      isRefused = untaken > REFLECTION_BYTES_MAX;
-    } else {
-      exchange.holdWithRequest(memory(untaken) - memory(before));
-      boolean unused = exchange.isAdmitted(memory(untaken), 2 * memory(untaken));
-      isRefused = memory(untaken) > memory(before) && !exchange.makeRoom(memory(untaken));
-      exchange.progress(chunk.length());
+    return isNext;
+  }
+
+  private void take(ByteBuf chunk) {
+    int count = chunk.readableBytes();
+    if (isReflection && arrivedBytes == 0 && count > 0) {
+      exchange.holdWithRequest(REFLECTION_BYTES_MAX);
     }
-    if (isRefused) {
+    arrivedBytes += count;
+    try {
+      // Reflection would log an error for each message after the first, which ends its call.
+      while (chunk.isReadable() && !isOver() && (!isReflection || passed.isEmpty())) {
+        append(chunk.readSlice(Math.min(chunk.readableBytes(), declared - message.length())));
+        if (message.length() == PREFIX_BYTES) {
+          readPrefix();
+        }
+        if (message.length() == declared && !isOver()) {
+          pass();
+        }
+      }
+    } catch (HttpException noRoom) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
-    } else {
-      decode(handler, isReflection ? ofFirstMessage(chunk, before) : chunk);
     }
   }
 
-  /** Reflection would log an error for each message after the first, which ends its call. */
-  private Buffer ofFirstMessage(Buffer chunk, long offset) {
-    for (int i = 0; i < chunk.length() && offset + i < PREFIX_BYTES; i++) {
-      firstLength = firstLength << 8 | chunk.getUnsignedByte(i); // the flag drops out
+  private void append(ByteBuf part) {
+    int count = part.readableBytes();
+    int needed = message.length() + count;
+    int before = message.array().length;
+    boolean isAdmitted = exchange.isAdmitted(passedBytes + before, passedBytes + declared);
+    if (needed > before) {
+      long capacity =
+          isAdmitted
+              ? OutputBuffer.capacityTowards(declared, needed)
+              : Math.min(declared, needed + before / 8);
+      exchange.requireBuffer(capacity);
+      message.resize(capacity);
     }
-    long left = PREFIX_BYTES + Integer.toUnsignedLong(firstLength) - offset;
-    return chunk.getBuffer(0, Math.clamp(left, 0, chunk.length()));
+    message.add(part);
+    exchange.holdWithRequest(message.array().length - before);
+    exchange.progress(count);
+  }
+
+  /** Of a message that is too long, Vert.x gets only the prefix, and ends the call. */
+  private void readPrefix() {
+    long length = Integer.toUnsignedLong(ByteBuffer.wrap(message.array()).getInt(1));
+    if (isReflection && PREFIX_BYTES + length >= REFLECTION_BYTES_MAX) {
+      refuse(Http2Error.ENHANCE_YOUR_CALM);
+    } else if (length <= EventMessages.MESSAGE_MAX) {
+      declared = PREFIX_BYTES + (int) length;
+    }
+  }
+
+  private void pass() {
+    OutputBuffer whole = message;
+    message = new OutputBuffer(0);
+    declared = PREFIX_BYTES;
+    passed.add(whole);
+    passedBytes += whole.array().length;
+    exchange.holdWithRequest(MESSAGE_BYTES);
+    decode(requireNonNull(decoder), whole.toBuffer());
   }
 
   /** Vert.x throws at malformed framing, and leaves the call open. */
@@ -115,19 +179,27 @@ final class CountedRequest extends HttpServerRequestWrapper {
   }
 
   private boolean isOver() {
-    return isRefused || exchange.isClosing() || response().ended();
+    return isRefused || decoder == null || exchange.isClosing() || response().ended();
   }
 
-  /** The size of a buffer that has grown by doubling. */
-  private static long memory(long bytes) {
-    return Long.highestOneBit(bytes) * 2;
-  }
-
-  /** Stops counting a message that Vert.x has handed over. */
-  void taken(int payloadBytes) {
-    long before = untaken;
-    untaken = Math.max(0, untaken - PREFIX_BYTES - payloadBytes);
+  /**
+   * Stops counting the oldest message that Vert.x has got.
+   *
+   * @return its buffer, for the caller to release once nothing reads the message any more
+   */
+  OutputBuffer taken() {
+    OutputBuffer oldest = passed.remove();
+    passedBytes -= oldest.array().length;
     exchange.arrived();
-    exchange.holdWithRequest(memory(untaken) - memory(before));
+    exchange.holdWithRequest(-oldest.array().length - MESSAGE_BYTES);
+    return oldest;
+  }
+
+  @Override
+  public void close() {
+    isRefused = true;
+    int held = message.array().length;
+    message = new OutputBuffer(0);
+    exchange.holdWithRequest(-held);
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.event.http;
 
+import com.google.protobuf.ByteString;
 import static io.hydrion.event.proto.EventMessages.parse;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
@@ -78,6 +79,9 @@ public final class EventGrpc implements Routes {
       context.response().putHeader("grpc-accept-encoding", isOurs ? "gzip" : "identity");
       throw new HttpException(404, "ERR this service does not support that compression");
     }
+    if (context.request().getHeader("content-type").startsWith("application/grpc-web-text")) {
+      throw new HttpException(404, "ERR messages in Base64 are not supported");
+    }
     GrpcServer made = server;
     if (made == null) {
       made = server(context.vertx());
@@ -85,6 +89,7 @@ public final class EventGrpc implements Routes {
     }
     boolean isReflection = context.request().path().startsWith("/grpc.reflection.");
     CountedRequest request = new CountedRequest(Exchange.begin(context, gateway), isReflection);
+    request.exchange.divertBody(request);
     arriving = request;
     made.handle(request);
     arriving = null;
@@ -128,7 +133,7 @@ public final class EventGrpc implements Routes {
     }
   }
 
-  private void handle(MethodDescriptor method, GrpcCall call, byte[] message) throws IOException {
+  private void handle(MethodDescriptor method, GrpcCall call, ByteString message) throws IOException {
     switch (method.getName()) {
       case "Append" -> append(call, EventMessages.append(message));
       case "Delete" -> delete(call, parse(Proto.DeleteRequest.parser(), message));
@@ -192,11 +197,11 @@ public final class EventGrpc implements Routes {
     return stream;
   }
 
-  private void append(GrpcCall call, Proto.AppendRequest message) {
-    EventPermission.APPEND.check(call.exchange, message.getStreamId());
+  private void append(GrpcCall call, EventMessages.Append append) {
+    EventPermission.APPEND.check(call.exchange, append.stream());
     await(
         call,
-        events.whenOpen().thenCompose(store -> EventMessages.append(store, message)),
+        events.whenOpen().thenCompose(append::submitTo),
         where -> call.end(EventMessages.of(where).toByteArray()));
   }
 

@@ -1,5 +1,8 @@
 package io.hydrion.event.http;
 
+import io.hydrion.server.http.OutputBuffer;
+import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.ByteString;
 import io.hydrion.server.http.Exchange;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
@@ -25,15 +28,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class GrpcCall {
   /**
-   * Takes a message, which counts as the client's input; throws an {@link IOException} when it is
+   * Takes a message, which counts as the client's input, and is valid until this returns; throws an {@link IOException} when it is
    * malformed.
    */
   interface Receiver {
-    void take(byte[] message) throws IOException;
+    void take(ByteString message) throws IOException;
   }
 
-  /** A message is copied when it is taken, when it is parsed, and for the store. */
-  private static final int COPIES = 3;
+  /** A message is copied for the store and its file, and before that if it is compressed. */
+  private static final int COPIES = 2;
 
   /** Vert.x keeps the last message for as long as its call is open, where nothing counts it. */
   private static final VarHandle LAST_MESSAGE = lastMessage();
@@ -75,7 +78,7 @@ final class GrpcCall {
         () -> {
           isOver = true;
           decompression.remove(this);
-          waiting.forEach(message -> input.taken(message.payload().length()));
+          waiting.forEach(message -> input.taken().release());
           waiting.clear();
         });
     request.errorHandler(cancelled -> isOver = true);
@@ -161,25 +164,29 @@ final class GrpcCall {
 
   /** Returns the length that was admitted. Nothing is copied before it has been counted. */
   private long deliver(GrpcMessage message) {
-    Buffer payload = message.payload();
-    input.taken(payload.length());
+    OutputBuffer buffer = input.taken();
+    long length = deliver(message.payload(), isCompressed(message));
+    buffer.release();
+    return length;
+  }
+
+  private long deliver(Buffer payload, boolean isCompressed) {
     if (isOver || exchange.isClosing()) {
       return 0;
     }
     long length = 0;
     try {
-      long stated = isCompressed(message) ? GzipMessage.length(payload) : payload.length();
+      long stated = isCompressed ? GzipMessage.length(payload) : payload.length();
       if (stated > messageMax) {
         failAsTooLong();
         return 0;
       }
       length = stated;
       exchange.holdInput(length);
-      exchange.requireRoom(COPIES * Math.max(length, payload.length()));
-      receiver.take(
-          isCompressed(message)
-              ? GzipMessage.decompress(payload, (int) length)
-              : payload.getBytes());
+      exchange.requireRoom((COPIES + (isCompressed ? 1 : 0)) * length);
+      ByteString bytes =
+          UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
+      receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);
     } catch (IOException e) {
       fail(
           new IllegalArgumentException(

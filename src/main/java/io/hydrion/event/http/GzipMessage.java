@@ -1,5 +1,7 @@
 package io.hydrion.event.http;
 
+import com.google.protobuf.UnsafeByteOperations;
+import com.google.protobuf.ByteString;
 import io.vertx.core.buffer.Buffer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -17,8 +19,8 @@ final class GzipMessage extends GZIPInputStream {
 
   private boolean isReading;
 
-  private GzipMessage(byte[] payload) throws IOException {
-    super(new ByteArrayInputStream(payload));
+  private GzipMessage(ByteString payload) throws IOException {
+    super(payload.newInput());
   }
 
   /** The decompressed length that the trailer states. */
@@ -31,13 +33,13 @@ final class GzipMessage extends GZIPInputStream {
   }
 
   /** Decompresses exactly {@link #length} bytes, for which the caller has made room. */
-  static byte[] decompress(Buffer payload, int length) throws IOException {
-    try (InputStream in = new GzipMessage(payload.getBytes())) {
+  static ByteString decompress(ByteString payload, int length) throws IOException {
+    try (InputStream in = new GzipMessage(payload)) {
       byte[] bytes = new byte[length];
       if (in.readNBytes(bytes, 0, length) < length || in.read() >= 0) {
         throw new ZipException("its length is wrong");
       }
-      return bytes;
+      return UnsafeByteOperations.unsafeWrap(bytes);
     }
   }
 

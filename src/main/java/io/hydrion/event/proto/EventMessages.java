@@ -48,14 +48,21 @@ public final class EventMessages {
     return hasData ? MESSAGE_MAX : WITHOUT_DATA_MAX;
   }
 
-  /** Parses a client's message, without keeping fields that we do not know. */
-  public static <T extends Message> T parse(Parser<T> parser, byte[] message) throws IOException {
-    return DiscardUnknownFieldsParser.wrap(parser).parseFrom(message);
+  /**
+   * Parses a client's message, without keeping fields that we do not know. Its fields of bytes are
+   * views of the message.
+   */
+  public static <T extends Message> T parse(Parser<T> parser, ByteString message) throws IOException {
+    CodedInputStream in = message.newCodedInput();
+    in.enableAliasing(true);
+    T parsed = DiscardUnknownFieldsParser.wrap(parser).parseFrom(in);
+    in.checkLastTagWas(0);
+    return parsed;
   }
 
   /** Parses a batch. Its events are counted first: two bytes are enough for one. */
-  public static List<Proto.AppendRequest> batch(byte[] message) throws IOException {
-    CodedInputStream in = CodedInputStream.newInstance(message);
+  public static List<Append> batch(ByteString message) throws IOException {
+    CodedInputStream in = message.newCodedInput();
     int events = 0;
     for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
       if (isMessage(tag, Proto.AppendBatch.EVENTS_FIELD_NUMBER)) {
@@ -66,13 +73,13 @@ public final class EventMessages {
         break;
       }
     }
-    return parse(Proto.AppendBatch.parser(), message).getEventsList();
+    return parse(Proto.AppendBatch.parser(), message).getEventsList().stream().map(Append::of).toList();
   }
 
   /** Parses an append, whose events are counted first too. */
-  public static Proto.AppendRequest append(byte[] message) throws IOException {
-    int unused = checked(countEvents(CodedInputStream.newInstance(message)));
-    return parse(Proto.AppendRequest.parser(), message);
+  public static Append append(ByteString message) throws IOException {
+    int unused = checked(countEvents(message.newCodedInput()));
+    return Append.of(parse(Proto.AppendRequest.parser(), message));
   }
 
   private static int countEvents(CodedInputStream append) throws IOException {
@@ -118,15 +125,29 @@ public final class EventMessages {
     return request.build();
   }
 
-  /** Appends the events of a request; invalid arguments also fail the future. */
-  public static CompletableFuture<AppendResult> append(
-      EventStore store, Proto.AppendRequest request) {
-    try {
-      long expected =
-          request.hasExpectedVersion() ? request.getExpectedVersion() : EventStore.ANY_VERSION;
-      return store.append(request.getStreamId(), events(request), expected);
-    } catch (IllegalArgumentException e) {
-      return CompletableFuture.failedFuture(e);
+  /**
+   * An append that no longer refers to its message.
+   *
+   * @param events none if the message has both one event and a list of them
+   */
+  public record Append(String stream, List<NewEvent> events, long expectedVersion) {
+    private static Append of(Proto.AppendRequest request) {
+      return new Append(
+          request.getStreamId(),
+          EventMessages.events(request),
+          request.hasExpectedVersion() ? request.getExpectedVersion() : EventStore.ANY_VERSION);
+    }
+
+    /** Appends the events; invalid arguments also fail the future. */
+    public CompletableFuture<AppendResult> submitTo(EventStore store) {
+      try {
+        if (events.isEmpty()) {
+          throw new IllegalArgumentException("events stand in place of one event, not beside it");
+        }
+        return store.append(stream, events, expectedVersion);
+      } catch (IllegalArgumentException e) {
+        return CompletableFuture.failedFuture(e);
+      }
     }
   }
 
@@ -138,7 +159,7 @@ public final class EventMessages {
       return List.of(new NewEvent(id, type, request.getData().toByteArray(), metadata));
     }
     if (!(id + type + metadata).isEmpty() || !request.getData().isEmpty()) {
-      throw new IllegalArgumentException("events stand in place of one event, not beside it");
+      return List.of();
     }
     return request.getEventsList().stream()
         .map(
@@ -248,7 +269,7 @@ public final class EventMessages {
     return Proto.Snapshot.newBuilder()
         .setStreamId(snapshot.stream())
         .setVersion(snapshot.version())
-        .setData(ByteString.copyFrom(snapshot.data()))
+        .setData(UnsafeByteOperations.unsafeWrap(snapshot.data()))
         .setTime(snapshot.timeMillis())
         .build();
   }

@@ -1,5 +1,6 @@
 package io.hydrion.event.segment;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.event.AppendException;
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
@@ -26,6 +27,16 @@ public final class EventCopies {
     if (copy == null) {
       throw noRoom();
     }
+    return copy;
+  }
+
+  /** As {@link #of}, for the first bytes, in an array from the pool of at least this length. */
+  public static byte[] pooled(byte[] a, int count, int length) {
+    byte[] copy = BufferPool.tryTake(length);
+    if (copy == null) {
+      throw noRoom();
+    }
+    System.arraycopy(a, 0, copy, 0, count);
     return copy;
   }
 

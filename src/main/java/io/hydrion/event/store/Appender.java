@@ -1,5 +1,6 @@
 package io.hydrion.event.store;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
@@ -107,7 +108,11 @@ final class Appender {
   /** What this turn has taken. */
   private List<AppendRequest> batch = List.of();
 
-  private byte[] buffer = new byte[SegmentWriter.ROOM + BATCH];
+  private final byte[] usualBuffer = new byte[SegmentWriter.ROOM + BATCH];
+
+  /** The usual buffer, or a longer one from the pool. */
+  private byte[] buffer = usualBuffer;
+
   private int to;
 
   /** The tombstones of this turn's deletions, resets and retentions. */
@@ -620,7 +625,7 @@ final class Appender {
     }
     int needed = to + request.size();
     if (needed > buffer.length) {
-      buffer = EventCopies.of(buffer, 0, needed);
+      useBuffer(EventCopies.pooled(buffer, to, needed));
     }
     boolean isOfSnapshots = request.kind.isOfSnapshots();
     AppendResult where =
@@ -711,9 +716,16 @@ final class Appender {
     next = end;
   }
 
+  private void useBuffer(byte[] other) {
+    if (buffer != usualBuffer) {
+      BufferPool.release(buffer);
+    }
+    buffer = other;
+  }
+
   private void afterCommit() {
     if (buffer.length > 2 * BATCH) {
-      buffer = new byte[SegmentWriter.ROOM + BATCH];
+      useBuffer(usualBuffer);
     }
     if (writer.failure() != null) {
       return;

@@ -404,20 +404,18 @@ public final class Reclaimer implements DirectReclaim {
     }
     worker.locks().release();
     OwnKeys own = new OwnKeys(request);
-    return largeRequests.whileReclaiming(
-        () ->
-            reclaim(
-                worker,
-                own,
-                spanBytes,
-                arrayBytes,
-                owed -> eviction.evictBytes(worker, owed, own.hashes())));
+    return reclaim(worker, own, spanBytes, arrayBytes, owed -> eviction.evictBytes(worker, owed, own.hashes()));
   }
 
   /**
    * @param evict evicts so many bytes; false if it cannot
    */
   private boolean reclaim(
+      Worker worker, OwnKeys own, long spanBytes, long arrayBytes, LongPredicate evict) {
+    return largeRequests.whileReclaiming(() -> reclaimInRounds(worker, own, spanBytes, arrayBytes, evict));
+  }
+
+  private boolean reclaimInRounds(
       Worker worker, OwnKeys own, long spanBytes, long arrayBytes, LongPredicate evict) {
     int spared = 0;
     for (int round = 0; round < DIRECT_ROUNDS_MAX + spared; round++) {
@@ -465,8 +463,7 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomNested(Request request, long bytes) {
-    if ((request.command().has(CommandFlags.DENYOOM) && !request.isRetry())
-        || isWritingScript(request)) {
+    if (request.command().has(CommandFlags.DENYOOM) && !request.isRetry()) {
       return makeRoomNested(request, 0, bytes, Long.MAX_VALUE);
     } else if (request.command().has(CommandFlags.WRITE)
         && !request.worker().effects().isCollecting()) {
@@ -475,10 +472,9 @@ public final class Reclaimer implements DirectReclaim {
     return makeRoomNested(request, 0, bytes, copiesOf(bytes));
   }
 
-  /** Its result may hold what it has removed, and it cannot run again. */
-  private static boolean isWritingScript(Request request) {
-    return request.command().has(CommandFlags.UNDECLARED_KEYS)
-        && request.hasFlag(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE);
+  @Override
+  public boolean makeRoomForResult(Request script, long bytes, boolean hasWritten) {
+    return hasWritten ? makeRoomNested(script, 0, bytes, Long.MAX_VALUE) : makeRoomNested(script, bytes);
   }
 
   @Override
@@ -512,7 +508,7 @@ public final class Reclaimer implements DirectReclaim {
           long allowed = Math.min(owed, context.keyspace().memory() - kept);
           return allowed > 0 && eviction.evictNested(worker, allowed, own.hashes());
         };
-    return largeRequests.whileReclaiming(() -> reclaim(worker, own, spanBytes, arrayBytes, evict));
+    return reclaim(worker, own, spanBytes, arrayBytes, evict);
   }
 
   @Override

@@ -30,15 +30,20 @@ public interface ByteSource {
   }
 
   static ByteSource of(byte[] bytes) {
+    return of(ByteBuffer.wrap(bytes));
+  }
+
+  /** All of a buffer that is backed by an array. */
+  static ByteSource of(ByteBuffer bytes) {
     return new ByteSource() {
       @Override
       public long length() {
-        return bytes.length;
+        return bytes.limit();
       }
 
       @Override
       public ByteBuffer readInside(long offset, int length) {
-        return ByteBuffer.wrap(bytes).slice((int) offset, length);
+        return bytes.slice((int) offset, length);
       }
     };
   }

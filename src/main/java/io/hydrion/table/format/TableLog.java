@@ -107,6 +107,11 @@ public final class TableLog {
     public synchronized byte[] toByteArray() {
       return MemoryTracker.copy(buf, 0, count);
     }
+
+    synchronized void free() {
+      reset();
+      buf = new byte[0];
+    }
   }
 
   private static int checkLength(long length) {
@@ -190,7 +195,7 @@ public final class TableLog {
 
     private final Query query;
     private final List<byte[]> groups = new ArrayList<>();
-    private final ByteArrayOutputStream bytes = new PartBuffer();
+    private final PartBuffer bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
     private long rows;
@@ -245,13 +250,15 @@ public final class TableLog {
       return rows;
     }
 
-    /** The part. */
+    /** The part. It ends the use, so that the groups are garbage while the part is decoded. */
     public byte[] finish() {
+      bytes.free();
       byte[] part = MemoryTracker.newBytes(length);
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
       groups.forEach(body::put);
+      groups.clear();
       return part;
     }
   }

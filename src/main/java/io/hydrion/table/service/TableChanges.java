@@ -246,7 +246,7 @@ final class TableChanges {
     }
     MemoryCheck.forArguments(request);
     Definition definition = table == null ? null : Definition.of(table.version());
-    byte[] data = request.copy(arguments.data());
+    ByteSource data = ByteSource.of(request.retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
     TableAccess.await(
         tables,
@@ -257,9 +257,9 @@ final class TableChanges {
   }
 
   private static Loaded read(
-      byte[] data, LoadArguments arguments, @Nullable Definition old, Query query) {
+      ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
     LoadOptions options = arguments.options();
-    TableFile file = TableFile.open(ByteSource.of(data), options, query.memory(), query::check);
+    TableFile file = TableFile.open(data, options, query.memory(), query::check);
     Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
     Schema columns = definition.schema();
     options.checkTypes(columns);
