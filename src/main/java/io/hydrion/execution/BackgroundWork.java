@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
-import io.hydrion.memory.BufferPool;
 import io.hydrion.audit.LogTags;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;

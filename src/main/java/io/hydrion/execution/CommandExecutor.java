@@ -464,7 +464,8 @@ public final class CommandExecutor {
           context
               .reclaim()
               .get()
-              .makeRoomForResult(request, out.length() + (long) SlabAllocator.SMALL_MAX, isOfWritingScript);
+              .makeRoomForResult(
+                  request, out.length() + (long) SlabAllocator.SMALL_MAX, isOfWritingScript);
       request.worker().effects().append(); // the evictions
       reply = BufferPool.tryAllocate(out.length());
     }

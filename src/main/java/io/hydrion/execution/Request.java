@@ -1,6 +1,5 @@
 package io.hydrion.execution;
 
-import java.nio.ByteBuffer;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
@@ -28,6 +27,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -687,8 +687,8 @@ public final class Request implements Arguments {
   }
 
   /**
-   * An argument for the task of {@link #await}, which must not change it. It lies in the copy that a
-   * waiting command needs anyway.
+   * An argument for the task of {@link #await}, which must not change it. It lies in the copy that
+   * a waiting command needs anyway.
    *
    * @throws StoreFullException when the heap has no room for that
    */

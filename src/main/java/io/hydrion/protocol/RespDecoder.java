@@ -29,6 +29,7 @@ public final class RespDecoder {
   private static final int BULK_MAX = Integer.MAX_VALUE - 1024;
 
   private static final int KEPT_OPEN_MAX = 1024;
+  private static final int SAMPLED_MIN = 5;
 
   /** Room after a large argument, for what arrives together with its end. */
   private static final int TRAILING_MAX = 256 * 1024;
@@ -96,11 +97,18 @@ public final class RespDecoder {
   }
 
   /**
-   * A guess of the incomplete command's length: the rest of its arguments are like those that are
-   * complete.
+   * A guess of the incomplete command's length: the rest of its arguments are like the last two
+   * that are complete. The first few tell nothing, since one may be a script.
    */
   public long estimatedLength() {
-    long rest = open == 0 ? 0 : (long) resume / open * Math.max(0, remaining - 1);
+    long pair =
+        open < SAMPLED_MIN
+            ? 0
+            : (long) openOffsets[open - 1]
+                + openLengths[open - 1]
+                - openOffsets[open - 3]
+                - openLengths[open - 3];
+    long rest = pair / 2 * Math.max(0, remaining - 1);
     return Math.max(declaredLength(), resume) + rest;
   }
 

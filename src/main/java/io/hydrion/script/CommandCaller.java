@@ -77,7 +77,8 @@ final class CommandCaller {
 
   /** As above, for the script's result. */
   boolean makeRoomForResult(long needed) {
-    return run != null && context.reclaim().get().makeRoomForResult(run.caller, needed, run.hasWritten);
+    return run != null
+        && context.reclaim().get().makeRoomForResult(run.caller, needed, run.hasWritten);
   }
 
   /** How long the replies to the running script's commands have been, together. */

@@ -1,28 +1,27 @@
 package io.hydrion.memory;
 
-import io.vertx.core.http.HttpVersion;
-import io.vertx.core.http.HttpMethod;
-import io.vertx.core.http.HttpClientResponse;
-import io.vertx.core.http.HttpClientOptions;
-import io.vertx.core.http.HttpClient;
-import io.hydrion.event.proto.Proto;
-import com.google.protobuf.ByteString;
-import java.util.List;
-import io.vertx.core.buffer.Buffer;
-import io.vertx.core.Vertx;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.event.proto.Proto;
 import io.hydrion.util.Bytes;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpClient;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.http.HttpClientResponse;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpVersion;
 import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,6 +30,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Requests with large values reuse their memory. In the cases, {@code @} stands for a value. */

@@ -1,11 +1,11 @@
 package io.hydrion.event.http;
 
-import io.hydrion.event.proto.EventMessages.Append;
 import io.hydrion.audit.Actor;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.client.AppendErrors;
 import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.EventMessages.Append;
 import io.hydrion.event.proto.Proto;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;

@@ -1,22 +1,24 @@
 package io.hydrion.event.http;
 
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.nio.ByteBuffer;
-import io.vertx.ext.web.handler.HttpException;
-import io.vertx.core.internal.buffer.BufferInternal;
-import io.netty.buffer.ByteBuf;
-import io.hydrion.event.proto.EventMessages;
-import io.hydrion.server.http.OutputBuffer;
-import io.hydrion.server.http.BodySink;
 import static java.util.Objects.requireNonNull;
+
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.server.http.BodySink;
 import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.OutputBuffer;
+import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Error;
 import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.core.internal.http.HttpServerRequestInternal;
 import io.vertx.core.internal.http.HttpServerRequestWrapper;
+import io.vertx.ext.web.handler.HttpException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,8 +123,14 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
           pass();
         }
       }
-    } catch (HttpException noRoom) {
+    } catch (HttpException | OutOfMemoryError noRoom) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
+    } catch (RuntimeException e) { // a message with a gap must not be stored
+      refuse(Http2Error.INTERNAL_ERROR);
+      throw e;
+    }
+    if (isPaused) {
+      exchange.endTurn(); // the rest of the chunk may have asked for another
     }
   }
 
@@ -130,18 +138,24 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     int count = part.readableBytes();
     int needed = message.length() + count;
     int before = message.array().length;
-    boolean isAdmitted = exchange.isAdmitted(passedBytes + before, passedBytes + declared);
+    // A prefix alone gets no turn.
+    int expected = needed < LargeRequests.MEDIUM_BYTES / 2 ? needed : declared;
+    boolean isAdmitted = exchange.isAdmitted(passedBytes + before, passedBytes + expected);
     if (needed > before) {
       long capacity =
           isAdmitted
               ? OutputBuffer.capacityTowards(declared, needed)
               : Math.min(declared, needed + before / 8);
       exchange.requireBuffer(capacity);
-      message.resize(capacity);
+      if (!isOver()) {
+        message.resize(capacity);
+        exchange.holdWithRequest(message.array().length - before);
+      }
     }
-    message.add(part);
-    exchange.holdWithRequest(message.array().length - before);
-    exchange.progress(count);
+    if (!isOver()) { // each of these steps may have closed the client
+      message.add(part);
+      exchange.progress(count);
+    }
   }
 
   /** Of a message that is too long, Vert.x gets only the prefix, and ends the call. */
@@ -199,6 +213,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   public void close() {
     isRefused = true;
     int held = message.array().length;
+    message.release();
     message = new OutputBuffer(0);
     exchange.holdWithRequest(-held);
   }

@@ -1,8 +1,8 @@
 package io.hydrion.event.http;
 
-import com.google.protobuf.ByteString;
 import static io.hydrion.event.proto.EventMessages.parse;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.hydrion.event.Event;
@@ -133,7 +133,8 @@ public final class EventGrpc implements Routes {
     }
   }
 
-  private void handle(MethodDescriptor method, GrpcCall call, ByteString message) throws IOException {
+  private void handle(MethodDescriptor method, GrpcCall call, ByteString message)
+      throws IOException {
     switch (method.getName()) {
       case "Append" -> append(call, EventMessages.append(message));
       case "Delete" -> delete(call, parse(Proto.DeleteRequest.parser(), message));

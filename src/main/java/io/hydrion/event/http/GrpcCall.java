@@ -1,9 +1,9 @@
 package io.hydrion.event.http;
 
-import io.hydrion.server.http.OutputBuffer;
-import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.OutputBuffer;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class GrpcCall {
   /**
-   * Takes a message, which counts as the client's input, and is valid until this returns; throws an {@link IOException} when it is
-   * malformed.
+   * Takes a message, which counts as the client's input, and is valid until this returns; throws an
+   * {@link IOException} when it is malformed.
    */
   interface Receiver {
     void take(ByteString message) throws IOException;

@@ -1,8 +1,8 @@
 package io.hydrion.event.http;
 
-import com.google.protobuf.ByteString;
 import static io.hydrion.event.proto.EventMessages.parse;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.hydrion.event.proto.EventMessages;
@@ -41,7 +41,8 @@ final class GrpcHealth {
     call.receiveOne(message -> handle(method, call, message));
   }
 
-  private void handle(MethodDescriptor method, GrpcCall call, ByteString message) throws IOException {
+  private void handle(MethodDescriptor method, GrpcCall call, ByteString message)
+      throws IOException {
     if (method.getName().equals("List")) {
       HealthListResponse.Builder all = HealthListResponse.newBuilder();
       SERVING.forEach(name -> all.putStatuses(name, status(true)));

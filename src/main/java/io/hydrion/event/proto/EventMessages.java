@@ -52,7 +52,8 @@ public final class EventMessages {
    * Parses a client's message, without keeping fields that we do not know. Its fields of bytes are
    * views of the message.
    */
-  public static <T extends Message> T parse(Parser<T> parser, ByteString message) throws IOException {
+  public static <T extends Message> T parse(Parser<T> parser, ByteString message)
+      throws IOException {
     CodedInputStream in = message.newCodedInput();
     in.enableAliasing(true);
     T parsed = DiscardUnknownFieldsParser.wrap(parser).parseFrom(in);
@@ -73,7 +74,9 @@ public final class EventMessages {
         break;
       }
     }
-    return parse(Proto.AppendBatch.parser(), message).getEventsList().stream().map(Append::of).toList();
+    return parse(Proto.AppendBatch.parser(), message).getEventsList().stream()
+        .map(Append::of)
+        .toList();
   }
 
   /** Parses an append, whose events are counted first too. */

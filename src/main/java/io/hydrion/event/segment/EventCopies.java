@@ -1,7 +1,7 @@
 package io.hydrion.event.segment;
 
-import io.hydrion.memory.BufferPool;
 import io.hydrion.event.AppendException;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package io.hydrion.event.store;
 
-import io.hydrion.memory.BufferPool;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
@@ -16,6 +15,7 @@ import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.OpenFiles;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.io.IOException;

@@ -404,7 +404,12 @@ public final class Reclaimer implements DirectReclaim {
     }
     worker.locks().release();
     OwnKeys own = new OwnKeys(request);
-    return reclaim(worker, own, spanBytes, arrayBytes, owed -> eviction.evictBytes(worker, owed, own.hashes()));
+    return reclaim(
+        worker,
+        own,
+        spanBytes,
+        arrayBytes,
+        owed -> eviction.evictBytes(worker, owed, own.hashes()));
   }
 
   /**
@@ -412,7 +417,8 @@ public final class Reclaimer implements DirectReclaim {
    */
   private boolean reclaim(
       Worker worker, OwnKeys own, long spanBytes, long arrayBytes, LongPredicate evict) {
-    return largeRequests.whileReclaiming(() -> reclaimInRounds(worker, own, spanBytes, arrayBytes, evict));
+    return largeRequests.whileReclaiming(
+        () -> reclaimInRounds(worker, own, spanBytes, arrayBytes, evict));
   }
 
   private boolean reclaimInRounds(
@@ -474,7 +480,9 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomForResult(Request script, long bytes, boolean hasWritten) {
-    return hasWritten ? makeRoomNested(script, 0, bytes, Long.MAX_VALUE) : makeRoomNested(script, bytes);
+    return hasWritten
+        ? makeRoomNested(script, 0, bytes, Long.MAX_VALUE)
+        : makeRoomNested(script, bytes);
   }
 
   @Override

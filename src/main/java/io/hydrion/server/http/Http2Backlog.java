@@ -18,9 +18,9 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Offers DATA frames to their {@link BodySink}, and knows the memory of those that Vert.x keeps
- * for paused requests. The window bounds their bytes, but each may have only one. Belongs to its
- * event loop.
+ * Offers DATA frames to their {@link BodySink}, and knows the memory of those that Vert.x keeps for
+ * paused requests. The window bounds their bytes, but each may have only one. Belongs to its event
+ * loop.
  */
 final class Http2Backlog extends Http2FrameListenerDecorator {
   private static final int FRAME_BYTES = 160;

@@ -1,6 +1,5 @@
 package io.hydrion.server.http;
 
-import io.hydrion.execution.eviction.LargeRequests;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
@@ -8,6 +7,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.RequestIds;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.memory.Heap;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;

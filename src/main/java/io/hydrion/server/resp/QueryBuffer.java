@@ -62,7 +62,7 @@ final class QueryBuffer implements LargeRequests.Sender {
     this.session = session;
     this.channel = channel;
     this.readOn = readOn;
-    reads = new ReadAllocator(backend.reclaimer().largeRequests());
+    reads = new ReadAllocator(this::isInCrowd);
     channel.config().setRecvByteBufAllocator(reads);
   }
 
@@ -284,19 +284,24 @@ final class QueryBuffer implements LargeRequests.Sender {
     return triesAgain ? BufferPool.tryTake(size) : taken;
   }
 
+  private boolean isInCrowd() {
+    return backend.reclaimer().largeRequests().isCrowded() && session.peer() == Session.Peer.CLIENT;
+  }
+
   /** Whether there is memory for a command this long; if not, nothing is read until there is. */
   private boolean isAdmitted(long commandBytes) {
-    LargeRequests requests = backend.reclaimer().largeRequests();
     long bytes = commandBytes + session.queuedBytes();
-    if (requests.isCrowded()) { // one with many short arguments would wait only once it holds much
-      bytes = Math.max(bytes, Math.min(session.decoder().estimatedLength(), LargeRequests.LARGE_BYTES - 1));
+    if (isInCrowd()) { // one with many short arguments would wait only once it holds much
+      bytes =
+          Math.max(
+              bytes, Math.min(session.decoder().estimatedLength(), LargeRequests.LARGE_BYTES - 1));
     }
     if (bytes < LargeRequests.MEDIUM_BYTES || isExempt) {
       return true;
     }
     boolean isFirst = !hasAsked;
     hasAsked = true;
-    boolean isAdmitted = requests.admits(this, bytes);
+    boolean isAdmitted = backend.reclaimer().largeRequests().admits(this, bytes);
     if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
       reads.setExact(true); // it asks again when its array is full
     }

@@ -3,6 +3,7 @@ package io.hydrion.server.resp;
 import io.hydrion.execution.eviction.LargeRequests;
 import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
+import java.util.function.BooleanSupplier;
 
 /**
  * The read buffers of one connection: small ones for pipelines, so that clients take turns often,
@@ -20,7 +21,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   /** So many short reads take any request that need not wait. */
   private static final int PEEKS_MAX = LargeRequests.MEDIUM_BYTES / LargeRequests.PEEK_BYTES;
 
-  private final LargeRequests largeRequests;
+  private final BooleanSupplier isInCrowd;
 
   private boolean isLarge;
 
@@ -31,9 +32,9 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   /** How many bytes the incomplete command is known to lack, and has room for. */
   private long missing;
 
-  ReadAllocator(LargeRequests largeRequests) {
+  ReadAllocator(BooleanSupplier isInCrowd) {
     super(PEEKS_MAX);
-    this.largeRequests = largeRequests;
+    this.isInCrowd = isInCrowd;
   }
 
   /**
@@ -65,7 +66,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
       @Override
       public int guess() {
-        if (largeRequests.isCrowded()) {
+        if (isInCrowd.getAsBoolean()) {
           return Math.clamp(missing, LargeRequests.PEEK_BYTES, LARGE_BYTES);
         } else if (isExact) {
           return Math.clamp(missing, SMALL_BYTES, LARGE_BYTES);
