@@ -585,6 +585,9 @@ public final class Cluster implements AutoCloseable {
       }
       synchronized (this) {
         before = view;
+        BitSet gained = next.slots(id);
+        gained.andNot(before.topology().slots(id));
+        context.keyspace().hide(gained, false); // their import may hear of it only later
         view = new TopologyView(next, id, settings, held);
         inSync.adopt(view);
       }

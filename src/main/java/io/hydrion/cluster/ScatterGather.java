@@ -91,11 +91,13 @@ final class ScatterGather {
   /*
    * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
    * node's cursor has the slot in its lowest bits, and then a position within the slot. Positions
-   * differ between nodes, so a hash of the node's id follows. The whole fits into a double, which is
-   * how some clients keep it.
+   * differ between nodes, so they hold only within an epoch, whose mark follows. The whole fits into
+   * a double, which is how some clients keep it.
    */
   private static final int CURSOR_BITS = 43;
-  private static final int NODE_HASHES = 1 << 10;
+
+  /** Epochs are marked from 1 to this: a cursor without a mark would be taken for a local one. */
+  private static final int MARKS = (1 << 10) - 1;
 
   private ScatterGather() {}
 
@@ -282,7 +284,7 @@ final class ScatterGather {
       then.accept(page(end % Slots.COUNT, 0, List.of()));
       return;
     }
-    long mark = (long) Math.floorMod(owner.id().hashCode(), NODE_HASHES) << CURSOR_BITS;
+    long mark = (1 + topology.epoch() % MARKS) << CURSOR_BITS;
     long own = (cursor ^ mark) >>> CURSOR_BITS == 0 ? cursor ^ mark : slot;
     byte[] command =
         command(

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotInterceptor implements CommandInterceptor {
+  private static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
+
   static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
   static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 
@@ -78,10 +80,24 @@ final class SlotInterceptor implements CommandInterceptor {
     };
   }
 
-  /** A script's own MOVED must not look like a redirection, or it would be run again. */
+  /** Whether another node's SCAN may expect keys that are not here. */
+  private static boolean mayMissKeys(Request request, TopologyView view) {
+    ClusterState.Epoch known = request.session().cluster().peerEpoch();
+    return known != null
+        && request.command().name().equals("scan")
+        && (known.number() != view.topology().epoch() || view.isHolding());
+  }
+
+  /**
+   * Slots may have left while SCAN ran. A script's own MOVED must not look like a redirection, or
+   * it would be run again.
+   */
   @Override
   public void replied(Request request, RespWriter out, int from) {
-    if (out.length() > from
+    if (!request.isNested() && mayMissKeys(request, cluster.view())) {
+      out.truncate(from);
+      out.error(SLOTS_MOVING);
+    } else if (out.length() > from
         && out.bytes()[from] == '-'
         && !request.isNested()
         && request.command().runsScript()) {
@@ -157,11 +173,8 @@ final class SlotInterceptor implements CommandInterceptor {
         && forwarder.watchedSlot() >= 0) {
       return CROSS_SLOT; // unless the node that watches the keys can run it
     }
-    ClusterState.Epoch known = request.session().cluster().peerEpoch();
-    if (known != null
-        && request.command().name().equals("scan")
-        && (known.number() != view.topology().epoch() || view.isHolding())) {
-      return "TRYAGAIN Slots are moving"; // the other node may expect keys that are not here
+    if (mayMissKeys(request, view)) {
+      return SLOTS_MOVING;
     }
     if (isCalledByScript) {
       return refuseCall(request, view);

@@ -6,11 +6,13 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -192,6 +194,36 @@ class ClusterProxyTest extends TwoNodes {
         assertThat(moves ? found.stream().distinct().toList() : found)
             .containsExactlyInAnyOrderElementsOf(keys);
       }
+    }
+  }
+
+  /** The new owner may learn the topology before the old one tells it that the move has ended. */
+  @Test
+  void arrivedSlot_isListedAsSoonAsItIsServed() {
+    BitSet slots = new BitSet();
+    slots.set(slot("a"));
+    TestServers.backend(first).context().keyspace().hide(slots, true);
+    authority.propose(new TopologyChange.Receive(slots, id(first))).join();
+    authority
+        .propose(new TopologyChange.CommitMigration(slots, id(second), id(first), false))
+        .join();
+    try (Jedis client = direct(first)) {
+      await().atMost(PATIENCE).until(() -> call(client, "SET a 1").equals("OK"));
+      assertThat(client.scan("0").getResult()).containsExactly("a");
+      assertThat(client.keys("*")).containsExactly("a");
+      assertThat(client.dbSize()).isOne();
+    }
+  }
+
+  /** No few bits of an id tell all nodes apart, nor a node from itself before a restart. */
+  @Test
+  void scan_beginsItsSlotAgainInAnotherEpoch() throws IOException {
+    try (Jedis client = connect(first)) {
+      IntStream.range(0, 150).forEach(i -> client.set("{a}" + i, "1"));
+      ScanResult<String> page = client.scan(client.scan("0").getCursor());
+      assertThat(page.getResult()).hasSizeBetween(1, 149);
+      awaitReply(first, "CLUSTER NODES", id(join()));
+      assertThat(client.scan(page.getCursor()).getResult()).isEqualTo(page.getResult());
     }
   }
 
