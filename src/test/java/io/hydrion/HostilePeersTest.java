@@ -424,7 +424,7 @@ class HostilePeersTest {
     byte[] questions = Bytes.of(Bytes.string(message(false, question.length, question)).repeat(10));
     attack(
         httpPort,
-        20,
+        40,
         socket -> {
           RawHttp2 http2 = new RawHttp2(socket, 0);
           String method = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
