@@ -59,6 +59,21 @@ class FullCacheCrowdTest extends FullCacheFixture {
     assertAllGet("HTTP/1.1 200 OK", httpPort, head.formatted(VALUE.length()) + VALUE);
   }
 
+  /** More than fit into the share of those that have not logged in. */
+  @Test
+  void httpConnectionsThatAreOpenedInAdvance() throws IOException {
+    int count = 2500;
+    for (int i = 0; i < count; i++) {
+      writers.add(new Socket("127.0.0.1", httpPort));
+    }
+    await()
+        .atMost(TIMEOUT)
+        .until(() -> info("connected_clients") + info("evicted_unauthenticated_clients") > count);
+    byte[] request = Bytes.of("POST /set/k/v HTTP/1.1\r\nhost: localhost\r\n\r\n");
+    assertThat(writers.stream().map(writer -> finish(writer, request, 0)).distinct())
+        .containsExactly("HTTP/1.1 200 OK");
+  }
+
   private static String bulk(String text) {
     return "$" + text.length() + "\r\n" + text + "\r\n";
   }

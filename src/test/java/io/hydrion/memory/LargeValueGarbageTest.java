@@ -15,12 +15,15 @@ import io.vertx.core.http.HttpClientOptions;
 import io.vertx.core.http.HttpClientResponse;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpVersion;
+import java.io.IOException;
 import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.net.URLConnection;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
@@ -92,10 +95,11 @@ class LargeValueGarbageTest {
     "0, CACHE.SET k @ text/html; CACHE.GET k",
     "0, MULTI; SET k @; GET k; EXEC",
     "1, EVENT.APPEND s @",
+    "3, EVENT.APPEND s @; EVENT.READ s; EVENT.DELETE s",
     "1, 'EVAL redis.call(\"set\",KEYS[1],ARGV[1]) 1 k @'",
     "1, 'SET k @; EVAL return(redis.call(\"get\",KEYS[1])) 1 k'"
   })
-  void resp(int luaStrings, String commands) throws Throwable {
+  void resp(int copiesLeft, String commands) throws Throwable {
     try (Jedis client = new Jedis("127.0.0.1", server.port(), 60_000)) {
       for (int size : SIZES) {
         String[] filled = commands.replace("@", "v".repeat(size)).split("; ", -1);
@@ -108,7 +112,7 @@ class LargeValueGarbageTest {
               }
             };
         assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-            .isLessThan(luaStrings + 0.5);
+            .isLessThan(copiesLeft + 0.5);
       }
     }
   }
@@ -127,24 +131,99 @@ class LargeValueGarbageTest {
           POST | /multi-exec | [["SET","k","@"],["GET","k"]] | [{"result":"OK"},{"result":"@"}]
           """)
   void http(String method, String path, String body, String response) throws Throwable {
-    URI uri = URI.create("http://127.0.0.1:" + server.httpPort() + path);
     for (int size : SIZES) {
       String value = "v".repeat(size);
       server.client().set("k", value);
+      Executable round = () -> assertThat(request(method, path, body, value)).isEqualTo(response);
+      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+          .isLessThan(0.5);
+    }
+  }
+
+  private String request(String method, String path, String body, String value) throws IOException {
+    URI uri = URI.create("http://127.0.0.1:" + server.httpPort() + path);
+    HttpURLConnection request = (HttpURLConnection) uri.toURL().openConnection();
+    request.setRequestMethod(method);
+    if (body != null) {
+      request.setDoOutput(true);
+      request.getOutputStream().write(Bytes.of(body.replace("@", value)));
+    }
+    try (InputStream in = request.getInputStream()) {
+      return Bytes.string(in.readAllBytes()).replace(value, "@");
+    }
+  }
+
+  /** Makes a stream with an event and a snapshot; returns their data in Base64. */
+  private String createStream(String name, int size) throws IOException {
+    String data = Base64.getEncoder().encodeToString(Bytes.of("v".repeat(size)));
+    request("POST", "/streams/" + name, "{\"data\":\"@\"}", data);
+    request("PUT", "/streams/" + name + "/snapshot", "{\"version\":0,\"data\":\"@\"}", data);
+    return data;
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          POST | ''        | {"data":"@"}              | "position"
+          POST | ''        | {"events":[{"data":"@"}]} | "position"
+          GET  | ''        |                           | "data":"@"
+          PUT  | /snapshot | {"version":0,"data":"@"}  | ''
+          GET  | /snapshot |                           | "data":"@"
+          """)
+  void eventsOverHttp_allocateOnlyTheEvent(String method, String suffix, String body, String part)
+      throws Throwable {
+    for (int size : SIZES) {
+      String data = createStream("s" + size, size);
+      String path = "/streams/s" + size + suffix;
+      Executable round = () -> assertThat(request(method, path, body, data)).contains(part);
+      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+          .isLessThan(1.6);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"\"GET\"", "\"SET\",\"value\":\"\\n@\""})
+  void transactionRoute_allocatesOnlyForItsScript(String command) throws Throwable {
+    for (int size : SIZES) {
+      String value = "v".repeat(size);
+      server.client().set("k", "\n" + value);
+      String body = "{\"commands\":[{\"key\":\"k\",\"cmd_type\":" + command + "}]}";
+      Executable round =
+          () ->
+              assertThat(request("POST", "/v1/execute", body, value))
+                  .isEqualTo("{\"results\":[\"\\n@\"]}");
+      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+          .isLessThan(1.6);
+    }
+  }
+
+  /** By gRPC-Web, whose client can run in this thread. */
+  @ParameterizedTest
+  @ValueSource(strings = {"ReadStream", "LoadSnapshot"})
+  void grpcReads_allocateOnlyTheEvent(String method) throws Throwable {
+    URI uri =
+        URI.create("http://127.0.0.1:" + server.httpPort() + "/eventstore.EventStore/" + method);
+    for (int size : SIZES) {
+      createStream("s" + size, size);
+      byte[] message =
+          Proto.SnapshotRequest.newBuilder().setStreamId("s" + size).build().toByteArray();
+      Buffer body =
+          Buffer.buffer().appendByte((byte) 0).appendInt(message.length).appendBytes(message);
       Executable round =
           () -> {
-            HttpURLConnection request = (HttpURLConnection) uri.toURL().openConnection();
-            request.setRequestMethod(method);
-            if (body != null) {
-              request.setDoOutput(true);
-              request.getOutputStream().write(Bytes.of(body.replace("@", value)));
-            }
+            URLConnection request = uri.toURL().openConnection();
+            request.setRequestProperty("content-type", "application/grpc-web");
+            request.setDoOutput(true);
+            request.getOutputStream().write(body.getBytes());
             try (InputStream in = request.getInputStream()) {
-              assertThat(Bytes.string(in.readAllBytes()).replace(value, "@")).isEqualTo(response);
+              assertThat(Bytes.string(in.readAllBytes()).replace("v".repeat(size), "<data>"))
+                  .contains("<data>", "grpc-status:0");
             }
           };
       assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(0.5);
+          .isLessThan(1.6);
     }
   }
 

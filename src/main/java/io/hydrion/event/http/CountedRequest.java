@@ -30,7 +30,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   private static final int REFLECTION_BYTES_MAX = 32 * 1024;
 
   /** A message's flag and length. */
-  private static final int PREFIX_BYTES = 5;
+  static final int PREFIX_BYTES = 5;
 
   /** What a message takes besides its bytes while it waits. */
   private static final int MESSAGE_BYTES = 256;

@@ -16,6 +16,7 @@ import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.Routes;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
@@ -251,7 +252,7 @@ public final class EventGrpc implements Routes {
             events,
             call.exchange,
             stream,
-            snapshot -> GrpcCall.wrap(EventMessages.of(snapshot).toByteArray()),
+            snapshot -> GrpcCall.frame(List.of(EventMessages.of(snapshot))),
             call::end),
         sent -> {});
   }
@@ -273,16 +274,13 @@ public final class EventGrpc implements Routes {
     EventStream stream =
         new EventStream(events, call.exchange, which.stream(), isLive) {
           @Override
-          List<Buffer> encode(List<Event> page) {
-            return page.stream()
-                .map(event -> GrpcCall.wrap(EventMessages.of(event).toByteArray()))
-                .toList();
+          OutputBuffer encode(List<Event> page) {
+            return GrpcCall.frame(page.stream().map(EventMessages::of).toList());
           }
 
           @Override
-          Future<Void> write(Buffer message) {
-            call.exchange.requireRoomForResponse(message.length()); // Vert.x copies it
-            return call.write(message);
+          Future<Void> write(Buffer page) {
+            return call.writeFramed(page);
           }
 
           @Override

@@ -294,10 +294,10 @@ public final class EventRoutes implements Routes {
             events,
             exchange,
             stream,
-            snapshot -> json(snapshot).toBuffer(),
+            EventRoutes::json,
             body -> {
               if (!context.response().closed()) {
-                exchange.respond(200, "application/json", body);
+                exchange.respondJson(200, body);
               }
             }),
         sent -> {});
@@ -415,15 +415,15 @@ public final class EventRoutes implements Routes {
     HttpServerResponse response = context.response();
     return new EventStream(events, Exchange.begin(context, gateway), which.stream(), isLive) {
       @Override
-      List<Buffer> encode(List<Event> page) {
+      OutputBuffer encode(List<Event> page) {
         OutputBuffer out = new OutputBuffer(size(page));
         page.forEach(event -> EventRoutes.write(out, event, which, isLive));
-        return List.of(out.toBuffer());
+        return out;
       }
 
       @Override
-      Future<Void> write(Buffer part) {
-        return response.write(part);
+      Future<Void> write(Buffer page) {
+        return response.write(page);
       }
 
       @Override

@@ -8,6 +8,7 @@ import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.OutputBuffer;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.handler.HttpException;
@@ -56,10 +57,10 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   }
 
   /** Encodes a page, on the thread that has read it. */
-  abstract List<Buffer> encode(List<Event> page);
+  abstract OutputBuffer encode(List<Event> page);
 
-  /** Sends a part of a page; succeeds when it has been sent. */
-  abstract Future<Void> write(Buffer part);
+  /** Sends a page; succeeds when it has been sent. */
+  abstract Future<Void> write(Buffer page);
 
   /** Ends the response: there are no more events, or reading them has failed. */
   abstract void end(@Nullable Throwable failure);
@@ -116,13 +117,14 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
 
   @Override
   public void onNext(List<Event> page) {
-    List<Buffer> parts = encode(page);
-    int size = parts.stream().mapToInt(Buffer::length).sum();
+    OutputBuffer encoded = encode(page);
+    int size = exchange.bytesWhileUnsent(encoded);
     exchange.hold(size);
     if (!exchange.isClosing()) {
       exchange.execute(
           () ->
-              writeIfAllowed(parts)
+              encoded
+                  .sendWith(this::writeIfAllowed)
                   .onComplete(
                       sent -> {
                         exchange.free(size);
@@ -131,17 +133,13 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
     }
   }
 
-  private Future<Void> writeIfAllowed(List<Buffer> parts) {
+  private Future<Void> writeIfAllowed(Buffer page) {
     if (isOver || exchange.isClosing()) {
       return Future.failedFuture("the response has ended");
     }
     try {
       right.checkUser(exchange, stream);
-      Future<Void> last = Future.succeededFuture();
-      for (Buffer part : parts) {
-        last = write(part); // sent in order
-      }
-      return last;
+      return write(page);
     } catch (HttpException e) {
       finish(e);
       return Future.failedFuture(e);

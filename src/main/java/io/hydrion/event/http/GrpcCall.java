@@ -1,6 +1,8 @@
 package io.hydrion.event.http;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
@@ -15,10 +17,12 @@ import io.vertx.grpc.common.impl.GrpcReadStreamBase;
 import io.vertx.grpc.server.GrpcServerRequest;
 import io.vertx.grpc.server.GrpcServerResponse;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -205,7 +209,7 @@ final class GrpcCall {
   // ---- the response
 
   void sendHeaders() {
-    if (!isOver) {
+    if (!isOver && !hasSentHeaders) {
       hasSentHeaders = true;
       response.writeHead();
     }
@@ -213,27 +217,64 @@ final class GrpcCall {
 
   /** Sends a message; succeeds when it has been sent. */
   Future<Void> write(byte[] message) {
-    return write(wrap(message));
-  }
-
-  Future<Void> write(Buffer message) {
     hasSentHeaders = true;
-    return isOver ? Future.failedFuture("the call has ended") : response.write(message);
+    return isOver ? Future.failedFuture("the call has ended") : response.write(wrap(message));
   }
 
-  static Buffer wrap(byte[] message) {
+  private static Buffer wrap(byte[] message) {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(message));
   }
 
-  void end(byte[] lastMessage) {
-    end(wrap(lastMessage));
+  /** Encodes messages with their prefixes. Vert.x would copy each to add its prefix. */
+  static OutputBuffer frame(List<? extends MessageLite> messages) {
+    int length =
+        messages.stream()
+            .mapToInt(each -> CountedRequest.PREFIX_BYTES + each.getSerializedSize())
+            .sum();
+    OutputBuffer framed = new OutputBuffer(length);
+    CodedOutputStream out =
+        CodedOutputStream.newInstance(
+            framed.asStream(), Math.min(length, CodedOutputStream.DEFAULT_BUFFER_SIZE));
+    try {
+      for (MessageLite message : messages) {
+        out.writeRawByte(0); // not compressed
+        out.writeFixed32NoTag(Integer.reverseBytes(message.getSerializedSize()));
+        message.writeTo(out);
+      }
+      out.flush();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return framed;
   }
 
-  void end(Buffer lastMessage) {
+  /** Sends what {@link #frame} has made; succeeds when it has been sent. */
+  Future<Void> writeFramed(Buffer messages) {
+    if (isOver) {
+      return Future.failedFuture("the call has ended");
+    } else if (messages.length() == 0) {
+      return Future.succeededFuture();
+    }
+    sendHeaders();
+    return exchange.request().response().write(messages);
+  }
+
+  void end(byte[] lastMessage) {
     if (!isOver) {
       isOver = true;
-      exchange.send(lastMessage, response::end);
+      exchange.send(wrap(lastMessage), response::end);
     }
+  }
+
+  /** Ends the call with what {@link #frame} has made. */
+  void end(OutputBuffer messages) {
+    exchange.send(
+        messages,
+        all -> {
+          Future<Void> sent = writeFramed(all);
+          end();
+          return sent;
+        });
   }
 
   void end() {

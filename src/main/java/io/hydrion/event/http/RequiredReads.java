@@ -8,7 +8,7 @@ import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
-import io.vertx.core.buffer.Buffer;
+import io.hydrion.server.http.OutputBuffer;
 import java.io.IOException;
 import java.util.NoSuchElementException;
 import java.util.Optional;
@@ -40,14 +40,14 @@ final class RequiredReads {
       EventService events,
       Exchange exchange,
       String stream,
-      Function<StoredSnapshot, Buffer> encode,
-      Consumer<Buffer> send) {
+      Function<StoredSnapshot, OutputBuffer> encode,
+      Consumer<OutputBuffer> send) {
     Reader reader = new Reader(exchange.flow(), () -> !exchange.isClosing());
     return events.call(
         store -> {
           StoreReads reads = new StoreReads(store, events.readMemory(), reader);
           try (Held<Optional<StoredSnapshot>> held = reads.snapshot(stream)) {
-            Buffer bytes =
+            OutputBuffer bytes =
                 encode.apply(
                     held.value().orElseThrow(() -> new NoSuchElementException("no snapshot")));
             int length = bytes.length();

@@ -195,8 +195,7 @@ public final class EventSegments {
       throws IOException {
     return OpenFiles.read(
         () -> {
-          RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax);
-          try {
+          try (RecordCursor cursor = new RecordCursor(this, position + 1, bytesMax)) {
             return cursor.moveToRecord(position) ? number.applyAsLong(cursor.record()) : 0L;
           } catch (LogDamageException e) {
             return 0L; // it is reported, and stops only those who need the record itself

@@ -2,6 +2,7 @@ package io.hydrion.event.segment;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.util.Bytes;
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * the scavenger and full syncs of replicas. Not thread-safe, but any one thread may use it while
  * others append and scavenge.
  */
-public final class RecordCursor {
+public final class RecordCursor implements AutoCloseable {
   private static final int READ_MIN = 2 * 1024;
   private static final int READ_MAX = 256 * 1024;
   private static final int HEAD = WalDirectory.RECORD_HEAD;
@@ -46,6 +47,11 @@ public final class RecordCursor {
     this.bytesMax = bytesMax;
     this.segments = segments;
     this.end = end;
+  }
+
+  /** The position to stop at. */
+  public long end() {
+    return end;
   }
 
   /** The record that {@link #next} has found, until it is called again. */
@@ -248,10 +254,27 @@ public final class RecordCursor {
     int wanted = Math.max(n, readSize);
     readSize = Math.min(READ_MAX, 2 * readSize);
     if (wanted > buffer.length) {
-      buffer = EventCopies.resized(buffer, wanted);
+      grow(wanted);
     }
     limit += segments.read(from, bufferAt + limit, buffer, limit, wanted - limit);
     return limit >= n;
+  }
+
+  /** The old array is not released: the last record may still point into it. */
+  private void grow(int length) throws IOException {
+    byte[] idle = BufferPool.reuse(length);
+    if (idle == null) {
+      buffer = EventCopies.resized(buffer, length);
+    } else {
+      System.arraycopy(buffer, 0, idle, 0, limit);
+      buffer = idle;
+    }
+  }
+
+  /** Lets its buffer be reused, which ends the use of its record. Without this, it is garbage. */
+  @Override
+  public void close() {
+    buffer = BufferPool.release(buffer);
   }
 
   static LogDamageException damage(EventSegment in, long offset, String more) {

@@ -85,22 +85,32 @@ final class EventReader {
       throws IOException {
     String stream = which.stream();
     return reporting(
-        () ->
+        bytesMax,
+        cursor ->
             stream == null
-                ? pageOfAll(which, most, bytesMax, filter, which.includesDeleted())
-                : pageOfStream(which, stream, most, bytesMax));
+                ? pageOfAll(cursor, which, most, bytesMax, filter, which.includesDeleted())
+                : pageOfStream(cursor, which, stream, most, bytesMax));
   }
 
   /** As {@link #page} of all events, with the deletions among them. */
   Page pageWithDeletions(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
       throws IOException {
-    return reporting(() -> pageOfAll(which, most, bytesMax, filter, true));
+    return reporting(bytesMax, cursor -> pageOfAll(cursor, which, most, bytesMax, filter, true));
+  }
+
+  private interface PageRead {
+    Page with(RecordCursor cursor) throws IOException;
   }
 
   /** Runs a read, and reports damage that it meets, also in the index. */
-  private Page reporting(OpenFiles.Reading<Page> read) throws IOException {
+  private Page reporting(long bytesMax, PageRead read) throws IOException {
     try {
-      return OpenFiles.read(read);
+      return OpenFiles.read(
+          () -> {
+            try (RecordCursor cursor = new RecordCursor(segments, end(), bytesMax)) {
+              return read.with(cursor);
+            }
+          });
     } catch (IOException e) {
       segments.health().readFailed(e);
       throw e;
@@ -116,13 +126,17 @@ final class EventReader {
   }
 
   private Page pageOfAll(
-      Selection which, int most, long bytesMax, Predicate<EventRecord> filter, boolean hasDeletions)
+      RecordCursor cursor,
+      Selection which,
+      int most,
+      long bytesMax,
+      Predicate<EventRecord> filter,
+      boolean hasDeletions)
       throws IOException {
-    long to = end.getAsLong();
+    long to = cursor.end();
     boolean isBackward = which.isBackward();
     List<Event> events = new ArrayList<>();
     long next = isBackward ? Math.min(which.from(), to - 1) : which.from();
-    RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
     cursor.seek(Math.max(0, next));
     Expiry expiry = expiry();
     long scanLeft = scanMax(which);
@@ -274,9 +288,10 @@ final class EventReader {
     return OpenFiles.read(() -> lastSnapshot(stream)) == record.position();
   }
 
-  private Page pageOfStream(Selection which, String stream, int most, long bytesMax)
+  private Page pageOfStream(
+      RecordCursor cursor, Selection which, String stream, int most, long bytesMax)
       throws IOException {
-    long to = end.getAsLong();
+    long to = cursor.end();
     Digest digest = key(stream);
     boolean isBackward = which.isBackward();
     long undeleted = which.includesDeleted() ? 0 : index.deletedBefore(digest);
@@ -289,7 +304,6 @@ final class EventReader {
     if (!isBackward && first > Math.max(which.from(), undeleted)) {
       events.add(Event.truncation(-1, stream, first));
     }
-    RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
     long scanLeft = scanMax(which);
     int bytes = 0;
     while (events.size() < most && bytes < PAGE_BYTES && scanLeft > 0) {
@@ -318,7 +332,7 @@ final class EventReader {
             && next < retentions.floor(digest)) {
           // It has been erased just now: a page from here tells of that.
           return events.isEmpty()
-              ? pageOfStream(which.from(next), stream, most, bytesMax)
+              ? page(which.from(next), most, bytesMax, any -> true)
               : new Page(events, next, false);
         }
         scanLeft -= SCAN_OVERHEAD + record.size();
@@ -403,12 +417,14 @@ final class EventReader {
     if (position < 0) {
       return null;
     }
-    EventRecord record = read(new RecordCursor(segments, position + 1, bytesMax), position);
-    boolean isThere =
-        record.kind() == EventRecord.Kind.SNAPSHOT
-            && record.version() >= index.deletedBefore(stream);
-    return isThere
-        ? new StoredSnapshot(name, record.version(), record.timeMillis(), record.data())
-        : null;
+    try (RecordCursor cursor = new RecordCursor(segments, position + 1, bytesMax)) {
+      EventRecord record = read(cursor, position);
+      boolean isThere =
+          record.kind() == EventRecord.Kind.SNAPSHOT
+              && record.version() >= index.deletedBefore(stream);
+      return isThere
+          ? new StoredSnapshot(name, record.version(), record.timeMillis(), record.data())
+          : null;
+    }
   }
 }

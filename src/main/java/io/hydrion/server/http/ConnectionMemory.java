@@ -81,6 +81,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   private @Nullable RequestDecoder decoder;
   private @Nullable Http2ConnectionHandler http2;
   private @Nullable Http2Backlog backlog;
+
+  /** Whether it needs no password and has sent nothing, so that it is an idle client as in RESP. */
+  private boolean isSilent;
+
   private boolean isInstalled;
   private int prefaceBytes;
   private long inputBytes = CONNECTION_BYTES;
@@ -107,7 +111,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     account =
         new Session(id, new Output(), from.remote(), from.local(), from.isLoopback(), false, 0);
     account.isHttp = true;
-    clients.logins().begin(account, isAdmitted);
+    isSilent = isAdmitted && !backend.context().users().needLogin();
+    if (!isSilent) {
+      clients.logins().begin(account, isAdmitted);
+    }
     clients.track(account);
   }
 
@@ -133,6 +140,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
   void install() {
     if (!isInstalled) {
       isInstalled = true;
+      endSilence();
       ChannelHandlerContext tls = socket.pipeline().context(SslHandler.class);
       var names = socket.pipeline().names();
       boolean isBehindTls = tls != null && names.indexOf(tls.name()) > names.indexOf(socket.name());
@@ -140,8 +148,16 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     }
   }
 
+  private void endSilence() {
+    if (isSilent) {
+      isSilent = false;
+      clients.logins().begin(account, true);
+    }
+  }
+
   /** Counts the TLS layer from now on: the handshake may never end. */
   void countTls() {
+    endSilence();
     inputBytes += TLS_BYTES;
     report();
   }

@@ -2,7 +2,6 @@ package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
-import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -18,7 +17,6 @@ import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.session.ClientMemory;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
@@ -32,7 +30,6 @@ import io.vertx.core.http.HttpVersion;
 import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -246,11 +243,11 @@ public final class Exchange {
         });
   }
 
-  /** As {@link #body}, for a JSON object. */
+  /** As {@link #borrowBody}, for a JSON object. */
   public void json(JsonBody kind, Consumer<JsonNode> then) {
-    body(
+    borrowBody(
         body -> {
-          long bytes = kind.memory(body);
+          long bytes = kind.memory(body.length());
           try {
             requireRoom(PARSING_BYTES.addAndGet(bytes));
             then.accept(kind.object(body));
@@ -469,9 +466,7 @@ public final class Exchange {
       send(bytes, array.length, all -> sendFrom(0, all, sent));
       return;
     }
-    // Netty mostly copies it at once. A slow reader must not keep it alive beside that copy.
-    WeakReference<byte[]> lent = new WeakReference<>(array);
-    Handler<Void> recycle = sent -> BufferPool.release(requireNonNullElse(lent.get(), Bytes.EMPTY));
+    Handler<Void> recycle = OutputBuffer.recycler(array);
     send(bytes, isKept ? array.length : length, all -> response.end(all).onSuccess(recycle));
   }
 
@@ -497,6 +492,16 @@ public final class Exchange {
   /** Sends bytes, which count as the client's memory until they have been sent. */
   public void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
     send(bytes, bytes.length(), sender);
+  }
+
+  /** As above, for a buffer, which it takes over. */
+  public void send(OutputBuffer bytes, Function<Buffer, Future<Void>> sender) {
+    send(bytes.toBuffer(), bytesWhileUnsent(bytes), all -> bytes.sendWith(sender));
+  }
+
+  /** HTTP/2 keeps the array, which may be longer than its content. Any thread may call it. */
+  public int bytesWhileUnsent(OutputBuffer bytes) {
+    return request().version() == HttpVersion.HTTP_2 ? bytes.array().length : bytes.length();
   }
 
   private void send(Buffer bytes, int length, Function<Buffer, Future<Void>> sender) {

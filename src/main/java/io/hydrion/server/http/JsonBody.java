@@ -21,40 +21,56 @@ public final class JsonBody {
   /** A token of one byte can take dozens in the tree, so the body's length does not bound it. */
   private static final int TOKENS_MAX = 200_000;
 
-  /** An object whose strings may be long. */
-  public static final JsonBody TEXTS = new JsonBody(24 << 20, null);
+  /** The longest string besides the payload. */
+  private static final int STRING_MAX = 1 << 20;
+
+  /** An object of short strings. */
+  public static final JsonBody TEXTS = new JsonBody(null, false);
 
   /** An object of short strings and a field {@code data} in Base64, which becomes a binary node. */
-  public static final JsonBody DATA = new JsonBody(1 << 20, "data");
+  public static final JsonBody DATA = new JsonBody("data", true);
+
+  /** An object of short strings and a field {@code value}, which becomes a {@link RawString}. */
+  public static final JsonBody VALUES = new JsonBody("value", false);
 
   private static final Base64Variant BASE64 = Base64Variants.MIME_NO_LINEFEEDS.withPaddingAllowed();
 
-  private final int stringMax;
-  private final @Nullable String binaryField;
-  private final ObjectMapper mapper;
+  private static final ObjectMapper MAPPER =
+      new ObjectMapper(
+          JsonFactory.builder()
+              .streamReadConstraints(
+                  StreamReadConstraints.builder()
+                      .maxTokenCount(TOKENS_MAX)
+                      .maxStringLength(STRING_MAX)
+                      .build())
+              .build());
 
-  private JsonBody(int stringMax, @Nullable String binaryField) {
-    this.stringMax = stringMax;
-    this.binaryField = binaryField;
-    StreamReadConstraints limits =
-        StreamReadConstraints.builder()
-            .maxTokenCount(TOKENS_MAX)
-            .maxStringLength(stringMax)
-            .build();
-    mapper = new ObjectMapper(JsonFactory.builder().streamReadConstraints(limits).build());
+  /**
+   * The content of a POJO node for a string that has been left in a body in UTF-8.
+   *
+   * @param offset of its opening quote
+   */
+  public record RawString(OutputBuffer body, int offset) {}
+
+  private final @Nullable String payloadField;
+  private final boolean isBase64;
+
+  private JsonBody(@Nullable String payloadField, boolean isBase64) {
+    this.payloadField = payloadField;
+    this.isBase64 = isBase64;
   }
 
   /** The most memory that parsing takes: Jackson holds a string three times, twice as UTF-16. */
-  long memory(byte[] body) {
-    return 4L * Math.min(body.length, stringMax) + 2L * body.length;
+  long memory(int bodyBytes) {
+    return 4L * Math.min(bodyBytes, STRING_MAX) + 2L * bodyBytes;
   }
 
-  JsonNode object(byte[] body) {
-    try (JsonParser parser = mapper.createParser(body)) {
+  JsonNode object(OutputBuffer body) {
+    try (JsonParser parser = MAPPER.createParser(body.array(), 0, body.length())) {
       if (parser.nextToken() != JsonToken.START_OBJECT) {
         throw new HttpException(400, "ERR the body must be a JSON object");
       }
-      JsonNode object = fields(parser, binaryField != null);
+      JsonNode object = fields(parser, body, payloadField != null);
       if (parser.nextToken() != null) {
         throw new HttpException(400, "ERR invalid JSON: more follows the object");
       }
@@ -69,34 +85,54 @@ public final class JsonBody {
   /**
    * The rest of an object.
    *
-   * @param hasParts whether objects in its arrays may have the binary field too
+   * @param hasParts whether objects in its arrays may have the payload too
    */
-  private JsonNode fields(JsonParser parser, boolean hasParts) throws IOException {
-    ObjectNode object = mapper.createObjectNode();
+  private JsonNode fields(JsonParser parser, OutputBuffer body, boolean hasParts)
+      throws IOException {
+    ObjectNode object = MAPPER.createObjectNode();
     for (String name; (name = parser.nextFieldName()) != null; ) {
       JsonToken value = parser.nextToken();
-      if (value == JsonToken.VALUE_STRING && name.equals(binaryField)) {
-        object.put(name, binary(parser, name));
+      boolean isPayload = value == JsonToken.VALUE_STRING && name.equals(payloadField);
+      int offset = isPayload ? (int) parser.currentTokenLocation().getByteOffset() : -1;
+      if (isPayload && isBase64) {
+        object.put(name, binary(parser, name, lengthAt(body, offset)));
+      } else if (offset >= 0) { // unknown in UTF-16
+        object.putPOJO(name, new RawString(body, offset));
       } else if (value == JsonToken.START_ARRAY && hasParts) {
         ArrayNode parts = object.putArray(name);
         while ((value = parser.nextToken()) != JsonToken.END_ARRAY) {
           JsonNode part =
-              value == JsonToken.START_OBJECT ? fields(parser, false) : mapper.readTree(parser);
+              value == JsonToken.START_OBJECT
+                  ? fields(parser, body, false)
+                  : MAPPER.readTree(parser);
           parts.add(part);
         }
       } else {
-        object.set(name, mapper.readTree(parser));
+        object.set(name, MAPPER.readTree(parser));
       }
     }
     return object;
   }
 
-  /** Decodes a string straight from the body. */
-  private static byte[] binary(JsonParser parser, String name) throws IOException {
+  /** How far it is from a quote to the next one; 0 if that is not known. */
+  private static int lengthAt(OutputBuffer body, int quote) {
+    return quote < 0
+        ? 0
+        : Math.max(0, Bytes.indexOf(body.array(), quote + 1, body.length(), '"') - quote);
+  }
+
+  /** Decodes a string of about this length straight from the body. */
+  private static byte[] binary(JsonParser parser, String name, int length) throws IOException {
+    OutputBuffer decoded = new OutputBuffer(Math.ceilDiv(length, 4) * 3);
     try {
-      return parser.getBinaryValue(BASE64);
+      parser.readBinaryValue(BASE64, decoded.asStream());
+      return decoded.toBytes();
     } catch (JsonProcessingException e) {
       throw new HttpException(400, "ERR " + name + " must be in Base64: " + e.getOriginalMessage());
+    } catch (IllegalArgumentException e) {
+      throw new HttpException(400, "ERR " + name + " must be in Base64: " + e.getMessage());
+    } finally {
+      decoded.release();
     }
   }
 

@@ -5,10 +5,16 @@ import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.vertx.core.Future;
+import io.vertx.core.Handler;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
+import java.io.OutputStream;
+import java.lang.ref.WeakReference;
 import java.util.Base64;
+import java.util.Objects;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 
 /** A growable byte buffer for writing JSON and RESP. */
@@ -78,6 +84,38 @@ public final class OutputBuffer {
 
   public Buffer toBuffer() {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(bytes, 0, length));
+  }
+
+  /** Appends what is written to it. */
+  public OutputStream asStream() {
+    return new OutputStream() {
+      @Override
+      public void write(int b) {
+        add((char) b);
+      }
+
+      @Override
+      public void write(byte[] a, int off, int len) {
+        add(a, off, len);
+      }
+    };
+  }
+
+  /**
+   * Ends the use: passes the bytes to a sender, and releases the array once they have been sent.
+   */
+  public Future<Void> sendWith(Function<Buffer, Future<Void>> sender) {
+    Buffer all = toBuffer();
+    Handler<Void> recycle = recycler(detach());
+    return sender.apply(all).onSuccess(recycle);
+  }
+
+  /**
+   * Netty mostly copies an array at once. A slow reader must not keep it alive beside that copy.
+   */
+  static Handler<Void> recycler(byte[] array) {
+    WeakReference<byte[]> lent = new WeakReference<>(array);
+    return sent -> BufferPool.release(Objects.requireNonNullElse(lent.get(), Bytes.EMPTY));
   }
 
   public byte[] toBytes() {

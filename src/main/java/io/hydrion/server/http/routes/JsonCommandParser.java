@@ -1,5 +1,6 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.server.http.JsonBody;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
@@ -19,6 +20,7 @@ final class JsonCommandParser {
   private final OutputBuffer commands;
   private int at;
   private int arguments;
+  private boolean hasLoneSurrogate;
 
   /** Parses one command, an array. */
   static OutputBuffer command(OutputBuffer json) {
@@ -49,6 +51,17 @@ final class JsonCommandParser {
     parser.expect(']');
     parser.end();
     return count;
+  }
+
+  /** Appends a string as a bulk string; refuses half a surrogate pair. */
+  static void bulk(JsonBody.RawString string, OutputBuffer out) {
+    JsonCommandParser parser = new JsonCommandParser(string.body(), out);
+    parser.at = string.offset();
+    parser.expect('"');
+    parser.string();
+    if (parser.hasLoneSurrogate) {
+      throw new HttpException(400, "ERR a string has half a surrogate pair");
+    }
   }
 
   private JsonCommandParser(OutputBuffer json, OutputBuffer commands) {
@@ -160,6 +173,7 @@ final class JsonCommandParser {
       }
       at = back;
     }
+    hasLoneSurrogate = true;
     commands.add(Bytes.utf8("\ufffd"));
   }
 

@@ -3,6 +3,8 @@ package io.hydrion.server.http.routes;
 import static java.util.Objects.requireNonNull;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.POJONode;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
@@ -14,6 +16,7 @@ import io.hydrion.util.Bytes;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -44,8 +47,8 @@ public final class TransactionRoutes implements Routes {
       return old
       """;
 
-  /** A command; its value is null for GET. */
-  private record Operation(byte[] key, byte @Nullable [] value) {}
+  /** A command. The values of all SETs lie in one buffer, as bulk strings. */
+  private record Operation(byte[] key, boolean isSet) {}
 
   private final HttpGateway gateway;
 
@@ -61,36 +64,57 @@ public final class TransactionRoutes implements Routes {
   private void execute(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.json(
-        JsonBody.TEXTS,
+        JsonBody.VALUES,
         body -> {
-          List<Operation> operations = operations(body);
+          OutputBuffer values = new OutputBuffer(0);
+          List<Operation> operations = operations(body, values);
           if (operations.isEmpty()) {
             exchange.respondJson(200, new OutputBuffer(16).add("{\"results\":[]}"));
           } else {
-            exchange.run(script(operations), replies -> respond(exchange, operations, replies));
+            exchange.run(
+                script(operations, values),
+                replies -> {
+                  respond(exchange, operations, values, replies);
+                  values.release();
+                });
           }
         });
   }
 
-  private static List<Operation> operations(JsonNode body) {
+  private static List<Operation> operations(JsonNode body, OutputBuffer values) {
     JsonNode commands = body.path("commands");
     if (!commands.isArray()) {
       throw new HttpException(400, "ERR commands must be an array");
     }
     List<Operation> operations = new ArrayList<>();
     for (JsonNode command : commands) {
-      operations.add(parse(command));
+      operations.add(parse(command, values));
     }
     return operations;
   }
 
-  private static Operation parse(JsonNode command) {
+  private static Operation parse(JsonNode command, OutputBuffer values) {
     byte[] key = Bytes.utf8(text(command, "key"));
     return switch (command.path("cmd_type").asText().toUpperCase(Locale.ROOT)) {
-      case "GET" -> new Operation(key, null);
-      case "SET" -> new Operation(key, Bytes.utf8(text(command, "value")));
+      case "GET" -> new Operation(key, false);
+      case "SET" -> {
+        addValue(command, values);
+        yield new Operation(key, true);
+      }
       default -> throw new HttpException(400, "unknown command");
     };
+  }
+
+  private static void addValue(JsonNode command, OutputBuffer values) {
+    if (command.get("value") instanceof POJONode node
+        && node.getPojo() instanceof JsonBody.RawString raw) {
+      if (values.array().length < raw.body().length()) {
+        values.resize(raw.body().length()); // enough for all of them
+      }
+      JsonCommandParser.bulk(raw, values);
+    } else {
+      values.bulk(Bytes.utf8(text(command, "value")));
+    }
   }
 
   private static String text(JsonNode command, String field) {
@@ -101,38 +125,47 @@ public final class TransactionRoutes implements Routes {
     return JsonBody.text(value);
   }
 
-  private static OutputBuffer script(List<Operation> operations) {
-    OutputBuffer command = new OutputBuffer(1024);
+  private static OutputBuffer script(List<Operation> operations, OutputBuffer values) {
+    int besidesValues = operations.stream().mapToInt(each -> each.key.length + 32).sum();
+    OutputBuffer command = new OutputBuffer(1024 + besidesValues + values.length());
+    RespReader nextValues = values.reader().withViews();
     int start = command.beginArray();
     command.bulk(Bytes.of("EVAL")).bulk(Bytes.of(SCRIPT));
     command.bulk(Bytes.of(Integer.toString(operations.size())));
     operations.forEach(each -> command.bulk(each.key));
     for (Operation each : operations) {
-      command.bulk(Bytes.of(each.value == null ? "GET" : "SET"));
-      command.bulk(each.value == null ? Bytes.EMPTY : each.value);
+      ByteBuffer value = each.isSet ? view(nextValues.next()) : ByteBuffer.allocate(0);
+      command.bulk(Bytes.of(each.isSet ? "SET" : "GET"));
+      command.bulk(value.array(), value.position(), value.remaining());
     }
     command.endArray(start, 3 + 3 * operations.size());
     return command;
   }
 
-  private static void respond(Exchange exchange, List<Operation> operations, OutputBuffer replies) {
-    OutputBuffer out = exchange.responseBuffer(replies.length() + 64);
+  private static ByteBuffer view(@Nullable Object bulk) {
+    return (ByteBuffer) requireNonNull(bulk);
+  }
+
+  private static void respond(
+      Exchange exchange, List<Operation> operations, OutputBuffer values, OutputBuffer replies) {
+    OutputBuffer out = exchange.responseBuffer(64L + replies.length() + values.length());
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
     if (writer.isError()) {
       String error = writer.error();
       int status = error.startsWith("ERR ACL failure") ? 403 : HttpErrors.status(error);
       exchange.respondJson(status, HttpErrors.body(error));
     } else {
-      List<?> old = (List<?>) requireNonNull(replies.reader().next());
-      Map<ByteKey, byte[]> written = new HashMap<>();
+      List<?> old = (List<?>) requireNonNull(replies.reader().withViews().next());
+      RespReader nextValues = values.reader().withViews();
+      Map<ByteKey, ByteBuffer> written = new HashMap<>();
       out.add("{\"results\":");
       for (int i = 0; i < operations.size(); i++) {
         Operation each = operations.get(i);
-        if (each.value != null) {
-          written.put(new ByteKey(each.key), each.value);
+        if (each.isSet) {
+          written.put(new ByteKey(each.key), view(nextValues.next()));
         }
-        byte[] result = written.getOrDefault(new ByteKey(each.key), (byte[]) old.get(i));
-        out.add(i == 0 ? '[' : ',').string(result, 0, result.length);
+        ByteBuffer result = written.getOrDefault(new ByteKey(each.key), view(old.get(i)));
+        out.add(i == 0 ? '[' : ',').string(result.array(), result.position(), result.remaining());
       }
       exchange.respondJson(200, out.add("]}"));
     }

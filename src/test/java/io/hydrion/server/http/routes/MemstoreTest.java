@@ -59,6 +59,19 @@ class MemstoreTest {
   }
 
   @Test
+  void execute_decodesValues() {
+    String commands =
+        set("a", "\\\"\\u00e9\\ud83d\\ude00é")
+            + ", {\"value\": \"x\", \"key\": \"b\", \"cmd_type\": \"SET\"}, {\"value\": 7, \"key\":"
+            + " \"c\", \"cmd_type\": \"SET\"}";
+    for (String byteOrderMark : List.of("", "\ufeff")) {
+      assertThat(HTTP.post("/v1/execute", byteOrderMark + "{\"commands\":[" + commands + "]}"))
+          .isEqualTo("200 {\"results\":[\"\\\"é😀é\",\"x\",\"7\"]}");
+    }
+    assertThat(execute(set("a", "\\ud83d"))).startsWith("400 ");
+  }
+
+  @Test
   void execute_takesNamesInLowerCase() {
     String sets = set("foo", "bar") + "," + set("foo2", "bar2");
     assertThat(execute(sets.replace("SET", "set")))
