@@ -59,6 +59,23 @@ class FullCacheCrowdTest extends FullCacheFixture {
     assertAllGet("HTTP/1.1 200 OK", httpPort, head.formatted(VALUE.length()) + VALUE);
   }
 
+  @Test
+  void chunkedHttpBodies() throws IOException {
+    String head = "POST /set/k HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n";
+    String chunk = "2000\r\n" + "x".repeat(0x2000) + "\r\n";
+    assertAllGet("HTTP/1.1 200 OK", httpPort, head + chunk.repeat(32) + "0\r\n\r\n");
+  }
+
+  @Test
+  void pipelinesOfSmallerValues() throws IOException {
+    String set = "*3\r\n" + bulk("SET") + bulk("k") + bulk("x".repeat(20_000));
+    for (int i = 0; i < 2 * WRITERS; i++) {
+      writers.add(new Socket("127.0.0.1", port));
+    }
+    byte[] request = Bytes.of("CLIENT REPLY OFF\r\n" + set.repeat(20) + "CLIENT REPLY ON\r\n");
+    assertAllFinish("+OK", request, 0);
+  }
+
   /** More than fit into the share of those that have not logged in. */
   @Test
   void httpConnectionsThatAreOpenedInAdvance() throws IOException {
@@ -93,6 +110,10 @@ class FullCacheCrowdTest extends FullCacheFixture {
         .atMost(TIMEOUT)
         .until(() -> info("clients_waiting_for_memory") + info("evicted_clients") > WRITERS / 2);
 
+    assertAllFinish(reply, bytes, first);
+  }
+
+  private void assertAllFinish(String reply, byte[] bytes, int first) {
     List<CompletableFuture<String>> replies =
         writers.stream()
             .map(

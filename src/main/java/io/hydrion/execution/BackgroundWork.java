@@ -87,7 +87,8 @@ public final class BackgroundWork {
             request.redacted(),
             context.clock().nanos(),
             new AtomicLong());
-    bytes.addAndGet(job.countedBytes.addAndGet(COPIES * job.command.memory()));
+    bytes.addAndGet(
+        job.countedBytes.addAndGet((job.isRetained ? 1 : COPIES) * job.command.memory()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);

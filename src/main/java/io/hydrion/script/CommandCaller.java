@@ -167,7 +167,9 @@ final class CommandCaller {
     current.hasWritten |= running.command().has(CommandFlags.WRITE);
     out.clear();
     executor.runNested(w, running, out);
-    longestReply = Math.max(longestReply, out.length());
+    if (!running.command().keySpecs().isEmpty()) { // a list of names is no large value
+      longestReply = Math.max(longestReply, out.length());
+    }
     repliedBytes += out.length();
     removedBytes += running.command().has(CommandFlags.WRITE) ? out.length() : 0;
     Object reply = replies.read(out.bytes(), out.length());

@@ -198,7 +198,7 @@ final class CommandPreconditions {
   private boolean makeRoom(Session session, Worker worker, Request request) {
     if (request.hasFlag(CommandFlags.NO_MULTI)
         && request.byteCount() > Reclaimer.LARGE_BYTES
-        && !makeRoomOnHeap(worker, request, (long) Reclaimer.EVENT_COPIES * request.byteCount())) {
+        && !makeRoomOnHeap(worker, request, copiesAtOnce(request) * request.byteCount())) {
       return false;
     }
     if ((request.flags() & MAY_GROW) == 0) {
@@ -216,6 +216,11 @@ final class CommandPreconditions {
     return (makeRoomInStores(session, worker, request, bytes)
             || !request.hasFlag(CommandFlags.DENYOOM))
         && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, request, bytes));
+  }
+
+  /** TABLE.LOAD asks for more once it knows that its rows can fit. */
+  private static long copiesAtOnce(Request request) {
+    return request.command().name().equals("table.load") ? 1 : Reclaimer.EVENT_COPIES;
   }
 
   /** EXEC is refused as a whole if any store that its commands write to is full. */

@@ -11,9 +11,12 @@ import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
 import io.hydrion.util.FairQueue;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -29,6 +32,9 @@ public final class LargeRequests {
   private static final Logger LOG = LogManager.getLogger(LargeRequests.class);
 
   /** Smaller requests never wait. */
+  private static final int SMALL_BYTES = 4096;
+
+  /** Smaller requests wait only for each other. */
   public static final int MEDIUM_BYTES = 32 * 1024;
 
   /** Smaller requests wait only for the clients' allowance, not for the heap. */
@@ -84,6 +90,10 @@ public final class LargeRequests {
   private final ClientMemory clients;
   private final ServerFlags flags;
   private final Clock clock;
+
+  /** The small requests that are being received although they do not {@linkplain #fits fit}. */
+  private final Set<Sender> small = ConcurrentHashMap.newKeySet();
+
   private final AtomicInteger reclaiming = new AtomicInteger();
   private final AtomicBoolean hasReclaimed = new AtomicBoolean();
 
@@ -100,11 +110,24 @@ public final class LargeRequests {
   @GuardedBy("this")
   private final Map<Sender, Waiter> waiters = new LinkedHashMap<>();
 
+  /**
+   * The ids of the clients whose requests have not fitted lately. Pipelines hardly wait, since each
+   * command ends their turn, but they keep the rest of what has been read.
+   */
+  @GuardedBy("this")
+  private final Set<Long> contenders = new HashSet<>();
+
+  @GuardedBy("this")
+  private long contendersUntilMillis = Long.MIN_VALUE;
+
   /** Whose turn it is; null: nobody's, and nobody waits. Changed under the lock. */
   private volatile @Nullable Sender current;
 
   /** Changed under the lock. */
   private volatile boolean isCrowded;
+
+  @GuardedBy("this")
+  private long crowdedUntilMillis = Long.MIN_VALUE;
 
   @GuardedBy("this")
   private long turnBeganMillis;
@@ -126,6 +149,11 @@ public final class LargeRequests {
     this.clock = clock;
   }
 
+  /** Whether an incomplete request of this size has to ask {@link #admits}. */
+  public boolean mayHaveToWait(long bytes) {
+    return bytes >= MEDIUM_BYTES || (bytes >= SMALL_BYTES && clients.total() > clients.bound() / 3);
+  }
+
   /**
    * Whether a client may go on sending a request of this size, which includes what it has queued in
    * a transaction. Other nodes never wait: they have admitted it. {@link #leave} must follow.
@@ -135,6 +163,12 @@ public final class LargeRequests {
       return true;
     }
     synchronized (this) {
+      contenders.add(sender.session().id());
+      updateCrowded();
+      if (!waiters.containsKey(sender) && admitsSmall(sender, bytes)) {
+        return true;
+      }
+      small.remove(sender); // it may have grown
       if (current == null) {
         beginTurn(sender, bytes);
       } else if (current == sender) {
@@ -143,10 +177,17 @@ public final class LargeRequests {
         Waiter waiter = new Waiter(sender, sender.flow(), bytes, wastedMillis);
         waiters.put(sender, waiter);
         queue.add(waiter.flow, sender);
-        updateCrowded();
       }
       return current == sender;
     }
+  }
+
+  /** Small requests have an eighth of the allowance to themselves. */
+  @GuardedBy("this")
+  private boolean admitsSmall(Sender sender, long bytes) {
+    return bytes < MEDIUM_BYTES
+        && (small.contains(sender)
+            || (small.size() < clients.bound() / 8 / MEDIUM_BYTES && small.add(sender)));
   }
 
   /**
@@ -172,9 +213,11 @@ public final class LargeRequests {
    */
   public boolean leave(Sender sender) {
     if (current == null) {
+      small.remove(sender);
       return false;
     }
     synchronized (this) {
+      small.remove(sender);
       if (current == sender) {
         passTurn();
       } else {
@@ -202,14 +245,24 @@ public final class LargeRequests {
     return waiters.size();
   }
 
-  /** Whether so many wait that further requests should stay in the kernel until their turn. */
+  /**
+   * Whether so many lack memory that further requests should stay in the kernel until their turn.
+   */
   public boolean isCrowded() {
     return isCrowded;
   }
 
   @GuardedBy("this")
   private void updateCrowded() {
-    isCrowded = (long) READ_BYTES * waiters.size() > clients.bound() / 32;
+    long now = clock.monotonicMillis();
+    if (now >= contendersUntilMillis) {
+      contenders.clear();
+      contendersUntilMillis = now + PATIENCE_MILLIS;
+    }
+    if ((long) READ_BYTES * Math.max(waiters.size(), contenders.size()) > clients.bound() / 32) {
+      crowdedUntilMillis = now + PATIENCE_MILLIS;
+    }
+    isCrowded = now < crowdedUntilMillis;
   }
 
   /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
@@ -220,13 +273,14 @@ public final class LargeRequests {
             ? now - Math.max(lastTickMillis, turnBeganMillis)
             : 0;
     lastTickMillis = now;
+    updateCrowded();
     Sender sender = current;
     if (sender == null) {
       return;
     }
     long promised = 0; // each reads on before it asks again, so not all may count on the same room
     for (Waiter waiter : List.copyOf(waiters.values())) {
-      if (fits(waiter.sender, waiter.bytes, promised)) {
+      if (fits(waiter.sender, waiter.bytes, promised) || admitsSmall(waiter.sender, waiter.bytes)) {
         promised += waiter.bytes;
         resume(waiter.sender, false);
       }
@@ -254,8 +308,9 @@ public final class LargeRequests {
   }
 
   /**
-   * Lets those go on who have waited in vain, the smallest first, and closes stalled clients for
-   * them. Else a crowd that stalls would hold up the others for a turn each.
+   * Lets those go on who have waited in vain, and closes stalled clients for them. Else a crowd
+   * that stalls would hold up the others for a turn each. The smallest and the newest alternate:
+   * those who came after the crowd are the least likely to belong to it.
    */
   @GuardedBy("this")
   private void resumeOverdue(long promised, long now) {
@@ -263,7 +318,6 @@ public final class LargeRequests {
     List<Waiter> overdue =
         waiters.values().stream()
             .filter(waiter -> wasted - waiter.wastedBefore >= OVERDUE_MILLIS)
-            .sorted(Comparator.comparingLong(Waiter::bytes))
             .toList();
     if (overdue.isEmpty()) {
       return;
@@ -286,10 +340,13 @@ public final class LargeRequests {
       clients.closeStalled(clients.total() + promised + wanted - most);
     }
     long room = most - clients.total() - promised;
-    for (Waiter waiter : overdue) {
-      room -= waiter.bytes;
-      if (room >= 0) {
-        resume(waiter.sender, true);
+    List<Waiter> bySize = overdue.stream().sorted(Comparator.comparingLong(Waiter::bytes)).toList();
+    for (int i = 0; i < overdue.size(); i++) {
+      for (Waiter waiter : List.of(bySize.get(i), overdue.reversed().get(i))) {
+        if (waiter.bytes <= room && waiters.containsKey(waiter.sender)) {
+          room -= waiter.bytes;
+          resume(waiter.sender, true);
+        }
       }
     }
   }
@@ -318,7 +375,6 @@ public final class LargeRequests {
     Waiter waiter = waiters.remove(sender);
     if (waiter != null) {
       queue.remove(waiter.flow, sender);
-      updateCrowded();
       sender.resume(isExempt);
     }
   }

@@ -1,5 +1,6 @@
 package io.hydrion.server.http;
 
+import io.hydrion.execution.eviction.LargeRequests;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.vertx.core.http.HttpServerRequest;
@@ -105,13 +106,21 @@ final class BodyReader implements BodySink {
 
   private boolean tryGrow() {
     long capacity = capacity();
-    long expected = declared == 0 ? capacity : Math.min(declared, lengthMax);
+    long expected = declared == 0 ? guessedLength(capacity) : Math.min(declared, lengthMax);
     long held = (long) buffer.array().length + (parked == null ? 0 : parked.capacity());
     boolean isAdmitted = exchange.isAdmitted(held, expected);
     if (isAdmitted) {
       grow(start + capacity);
     }
     return isAdmitted;
+  }
+
+  /** In a crowd, a body of unknown length has to wait before it holds much, and only once. */
+  private long guessedLength(long capacity) {
+    boolean mayBeLarge =
+        length > LargeRequests.PEEK_BYTES
+            && exchange.backend().reclaimer().largeRequests().isCrowded();
+    return Math.max(capacity, mayBeLarge ? LargeRequests.LARGE_BYTES : 0);
   }
 
   private long capacity() {

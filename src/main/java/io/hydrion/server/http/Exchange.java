@@ -8,7 +8,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.LogTags;
-import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
@@ -290,7 +289,7 @@ public final class Exchange {
    * held back until there is, and only what is under way still arrives.
    */
   public boolean isAdmitted(long bufferBytes, long expectedBytes) {
-    if (hasEnded || expectedBytes < LargeRequests.MEDIUM_BYTES) {
+    if (hasEnded || !backend.reclaimer().largeRequests().mayHaveToWait(expectedBytes)) {
       return true;
     } else if (admission == null) {
       admission = new BodyAdmission(backend, connection, request(), flow(), this::awaitProgress);

@@ -154,7 +154,7 @@ final class QueryBuffer implements LargeRequests.Sender {
     if (from == to) {
       from = 0;
       to = 0;
-      if (array.length >= KEPT_MAX) {
+      if (array.length >= KEPT_MAX || isInCrowd()) {
         replace(Bytes.EMPTY);
         session.buffers().queryCapacity = 0;
       }
@@ -243,7 +243,7 @@ final class QueryBuffer implements LargeRequests.Sender {
     int whole = Math.clamp(session.decoder().declaredLength(), size, LENGTH_MAX);
     // Netty reads on when a waiting client hangs up. That gets only the room that there is.
     boolean hasHungUp = isWaiting && !session.output().isEncrypted();
-    if (!isAdmitted(Math.max(session.decoder().declaredLength(), needed))) {
+    if (!isAdmitted(Math.max(session.decoder().declaredLength(), needed)) && !hasHungUp) {
       size = (int) Math.min(size, needed + needed / 8); // for what has been read already
       whole = size;
     }
@@ -296,7 +296,8 @@ final class QueryBuffer implements LargeRequests.Sender {
           Math.max(
               bytes, Math.min(session.decoder().estimatedLength(), LargeRequests.LARGE_BYTES - 1));
     }
-    if (bytes < LargeRequests.MEDIUM_BYTES || isExempt) {
+    boolean isLogin = bytes < LargeRequests.MEDIUM_BYTES && session.pendingLogin() != null;
+    if (isExempt || isLogin || !backend.reclaimer().largeRequests().mayHaveToWait(bytes)) {
       return true;
     }
     boolean isFirst = !hasAsked;

@@ -29,6 +29,9 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
   private boolean isExact;
 
+  /** Whether the last read was longer than a peek, and has left no value incomplete. */
+  private boolean hasEndedValue;
+
   /** How many bytes the incomplete command is known to lack, and has room for. */
   private long missing;
 
@@ -50,6 +53,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
    */
   void record(int bytes, long incomplete, long missing) {
     this.missing = missing;
+    hasEndedValue = incomplete == 0 && bytes > LargeRequests.PEEK_BYTES;
     boolean wasWithinValue = isWithinValue;
     isWithinValue = incomplete >= SMALL_BYTES / 2;
     isLarge = isWithinValue || wasWithinValue || (isLarge && bytes >= SMALL_BYTES / 2);
@@ -60,6 +64,9 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
     return new MaxMessageHandle() {
       @Override
       public boolean continueReading(UncheckedBooleanSupplier hasMore) {
+        if (hasEndedValue && isInCrowd.getAsBoolean()) {
+          return false; // here it holds nothing until its next round
+        }
         int most = isWithinValue ? READS_MAX * LARGE_BYTES : SMALL_BYTES;
         return totalBytesRead() < most && super.continueReading(hasMore);
       }

@@ -201,6 +201,9 @@ public final class TableLog {
     private long rows;
     private boolean onlyMeasures;
 
+    /** The most that the query would have held, with the source's buffers. */
+    private long peakBytes;
+
     /** The query limits time and memory. */
     public Insertion(Query query) {
       this.query = query;
@@ -215,8 +218,9 @@ public final class TableLog {
         Insertion measured = new Insertion(query);
         measured.onlyMeasures = true;
         source.accept(measured);
-        query.memory().take(2L * measured.length);
-        query.memory().free(2L * measured.length);
+        long more = Math.max(0, measured.peakBytes - query.memory().used());
+        query.memory().take(more);
+        query.memory().free(more);
       }
       Insertion insertion = new Insertion(query);
       source.accept(insertion);
@@ -240,7 +244,9 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      if (!onlyMeasures) {
+      if (onlyMeasures) {
+        peakBytes = Math.max(peakBytes, query.memory().used() + 2L * length);
+      } else {
         query.memory().take(2L * bytes.size()); // finish() copies them
         groups.add(bytes.toByteArray());
       }

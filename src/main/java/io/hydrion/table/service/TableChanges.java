@@ -244,10 +244,13 @@ final class TableChanges {
     if (!exists && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    MemoryCheck.forArguments(request);
+    MemoryCheck.forBytes(request.byteCount());
     Definition definition = table == null ? null : Definition.of(table.version());
     ByteSource data = ByteSource.of(request.retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
+    if (2L * request.byteCount() > tables.allowance()) {
+      query.setLackedMemory(); // it probably would
+    }
     TableAccess.await(
         tables,
         request,

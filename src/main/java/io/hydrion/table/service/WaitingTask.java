@@ -104,6 +104,7 @@ final class WaitingTask<T> {
       throw failure;
     }
     long wanted = Math.max(2 * Math.max(room, usedBytes), usedBytes + lackingBytes);
+    wanted = Math.max(wanted, query.memory().wanted() / 8 * 9);
     room = Math.min(Math.max(wanted, ROOM_MIN), most);
     query.setLackedMemory();
     long waitingBytes = 2L * request.byteCount();

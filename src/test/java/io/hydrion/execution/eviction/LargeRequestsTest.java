@@ -213,7 +213,7 @@ class LargeRequestsTest {
     pass(PATIENCE_MILLIS);
     assertThat(exempt).isEmpty();
     pass(OVERDUE_MILLIS - PATIENCE_MILLIS);
-    assertThat(exempt).containsExactlyElementsOf(crowd);
+    assertThat(exempt).containsExactlyInAnyOrderElementsOf(crowd);
     assertThat(requests.waiting()).isZero();
   }
 
@@ -244,6 +244,19 @@ class LargeRequestsTest {
     pass(1);
     assertThat(stalled.isCutOff()).isTrue();
     assertThat(exempt).containsAll(crowd);
+  }
+
+  @Test
+  void newcomer_doesNotWaitForAllOfACrowdOfSmallerRequests() {
+    contend();
+    long bytes = engine.context().clientMemory().bound() / 10;
+    for (int i = 0; i < 100; i++) {
+      assertThat(requests.admits(sender(new TestClient(engine).session), bytes)).isFalse();
+    }
+    Session newcomer = new TestClient(engine).session;
+    assertThat(requests.admits(sender(newcomer), bytes + 1)).isFalse();
+    pass(OVERDUE_MILLIS);
+    assertThat(exempt).contains(newcomer).hasSizeLessThan(10);
   }
 
   @Test
