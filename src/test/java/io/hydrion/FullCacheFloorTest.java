@@ -35,6 +35,6 @@ class FullCacheFloorTest extends FullCacheFixture {
     } catch (JedisDataException e) {
       assertThat(e).hasMessageContaining("memory");
     }
-    assertThat(info("used_memory_dataset")).isGreaterThan(info("maxmemory_effective") / 100 * 85);
+    assertThat(info("used_memory")).isGreaterThan(info("maxmemory_effective") / 100 * 85);
   }
 }

@@ -91,8 +91,11 @@ public final class LargeRequests {
   private final ServerFlags flags;
   private final Clock clock;
 
-  /** The small requests that are being received although they do not {@linkplain #fits fit}. */
-  private final Set<Sender> small = ConcurrentHashMap.newKeySet();
+  /**
+   * The small requests that are being received although they do not {@linkplain #fits fit}, and
+   * since when.
+   */
+  private final Map<Sender, Long> small = new ConcurrentHashMap<>();
 
   private final AtomicInteger reclaiming = new AtomicInteger();
   private final AtomicBoolean hasReclaimed = new AtomicBoolean();
@@ -186,8 +189,9 @@ public final class LargeRequests {
   @GuardedBy("this")
   private boolean admitsSmall(Sender sender, long bytes) {
     return bytes < MEDIUM_BYTES
-        && (small.contains(sender)
-            || (small.size() < clients.bound() / 8 / MEDIUM_BYTES && small.add(sender)));
+        && (small.containsKey(sender)
+            || (small.size() < clients.bound() / 8 / MEDIUM_BYTES
+                && small.put(sender, clock.monotonicMillis()) == null));
   }
 
   /**
@@ -273,6 +277,7 @@ public final class LargeRequests {
             ? now - Math.max(lastTickMillis, turnBeganMillis)
             : 0;
     lastTickMillis = now;
+    small.values().removeIf(since -> now - since >= PATIENCE_MILLIS); // like a turn
     updateCrowded();
     Sender sender = current;
     if (sender == null) {

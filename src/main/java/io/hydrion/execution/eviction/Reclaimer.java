@@ -475,7 +475,8 @@ public final class Reclaimer implements DirectReclaim {
         && !request.worker().effects().isCollecting()) {
       evictExcess(request);
     }
-    return makeRoomNested(request, 0, bytes, copiesOf(bytes));
+    boolean hasNoValue = request.isCalledByScript() && request.command().keySpecs().isEmpty();
+    return makeRoomNested(request, 0, bytes, copiesOf(hasNoValue ? request.byteCount() : bytes));
   }
 
   @Override

@@ -108,7 +108,8 @@ final class BodyReader implements BodySink {
     long capacity = capacity();
     long expected = declared == 0 ? guessedLength(capacity) : Math.min(declared, lengthMax);
     long held = (long) buffer.array().length + (parked == null ? 0 : parked.capacity());
-    boolean isAdmitted = exchange.isAdmitted(held, expected);
+    boolean isSmallAndWhole = length == declared && length < LargeRequests.MEDIUM_BYTES;
+    boolean isAdmitted = isSmallAndWhole || exchange.isAdmitted(held, expected);
     if (isAdmitted) {
       grow(start + capacity);
     }
@@ -117,10 +118,12 @@ final class BodyReader implements BodySink {
 
   /** In a crowd, a body of unknown length has to wait before it holds much, and only once. */
   private long guessedLength(long capacity) {
-    boolean mayBeLarge =
-        length > LargeRequests.PEEK_BYTES
-            && exchange.backend().reclaimer().largeRequests().isCrowded();
-    return Math.max(capacity, mayBeLarge ? LargeRequests.LARGE_BYTES : 0);
+    if (!exchange.backend().reclaimer().largeRequests().isCrowded()) {
+      return capacity;
+    }
+    return length <= LargeRequests.PEEK_BYTES
+        ? length
+        : Math.max(capacity, LargeRequests.LARGE_BYTES);
   }
 
   private long capacity() {

@@ -248,8 +248,8 @@ final class TableChanges {
     Definition definition = table == null ? null : Definition.of(table.version());
     ByteSource data = ByteSource.of(request.retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
-    if (2L * request.byteCount() > tables.allowance()) {
-      query.setLackedMemory(); // it probably would
+    if (4L * request.byteCount() > tables.allowance()) {
+      query.setLackedMemory(); // it may, so its rows are measured first
     }
     TableAccess.await(
         tables,

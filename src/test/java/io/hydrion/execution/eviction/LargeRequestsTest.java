@@ -247,6 +247,20 @@ class LargeRequestsTest {
   }
 
   @Test
+  void smallRequests_waitForEachOther_butNotForLong() {
+    holdAThirdOfTheAllowance();
+    contend();
+    long places = engine.context().clientMemory().bound() / 8 / LargeRequests.MEDIUM_BYTES;
+    Session many = new TestClient(engine).session;
+    for (int i = 0; i <= places; i++) {
+      assertThat(requests.admits(new Client(many, resumed::add, exempt::add), 5000))
+          .isEqualTo(i < places);
+    }
+    pass(PATIENCE_MILLIS);
+    assertThat(resumed).contains(many);
+  }
+
+  @Test
   void newcomer_doesNotWaitForAllOfACrowdOfSmallerRequests() {
     contend();
     long bytes = engine.context().clientMemory().bound() / 10;
