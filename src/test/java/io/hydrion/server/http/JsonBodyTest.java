@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class JsonBodyTest {
   private static JsonNode parse(String json) {
-    return JsonBody.DATA.object(Bytes.of(json.replace('\'', '"')));
+    return JsonBody.DATA.object(new OutputBuffer(0).add(Bytes.of(json.replace('\'', '"'))));
   }
 
   @ParameterizedTest
@@ -58,10 +58,10 @@ class JsonBodyTest {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     parse("{'data': 'YQ'}"); // loads the classes
     long before = threads.getCurrentThreadAllocatedBytes();
-    JsonNode json = JsonBody.DATA.object(body);
+    JsonNode json = JsonBody.DATA.object(new OutputBuffer(body, body.length));
     assertThat(threads.getCurrentThreadAllocatedBytes() - before)
-        .isLessThan(JsonBody.DATA.memory(body));
-    assertThat(JsonBody.DATA.memory(body)).isLessThan(3L * body.length);
+        .isLessThan(JsonBody.DATA.memory(body.length));
+    assertThat(JsonBody.DATA.memory(body.length)).isLessThan(3L * body.length);
     assertThat(json.get("data").binaryValue().length).isEqualTo(15_000_000);
   }
 }
