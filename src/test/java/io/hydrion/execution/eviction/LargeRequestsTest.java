@@ -213,7 +213,8 @@ class LargeRequestsTest {
     pass(PATIENCE_MILLIS);
     assertThat(exempt).isEmpty();
     pass(OVERDUE_MILLIS - PATIENCE_MILLIS);
-    assertThat(exempt).containsExactlyInAnyOrderElementsOf(crowd);
+    assertThat(exempt)
+        .containsExactlyElementsOf(Stream.of(0, 8, 1, 7, 2, 6, 3, 5, 4).map(crowd::get).toList());
     assertThat(requests.waiting()).isZero();
   }
 
