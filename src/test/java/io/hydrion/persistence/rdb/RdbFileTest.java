@@ -691,9 +691,14 @@ class RdbFileTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 4, 5, 14, 15, 18, 19, 24})
   void declaredSizes_costNoMemory(int type) {
+    Disk.Input truncated = MemoryFile.input(file(12, type, 1, "k", 63), 3, Long.MAX_VALUE);
+    assertThatThrownBy(() -> new RdbFileReader(truncated, false).read(new RdbStore()))
+        .isInstanceOf(RdbFormatException.class); // loads the classes
     for (String length :
         List.of(
             "807ffffff0",
+            "8010000000",
+            "c38001000000" + "8010000000",
             "817fffffffffffff00",
             "81ffffffffffffffff",
             "c3807f000000" + "807fffffff")) {
@@ -708,7 +713,7 @@ class RdbFileTest {
               "abcdef");
       Disk.Input input = MemoryFile.input(file, 3, Long.MAX_VALUE);
       RdbFileReader reader = new RdbFileReader(input, false);
-      RdbContent content = new RdbContent();
+      RdbFileSink content = type == 0 ? new RdbStore() : new RdbContent();
       long before = THREADS.getCurrentThreadAllocatedBytes();
       assertThatThrownBy(() -> reader.read(content)).isInstanceOf(RdbFormatException.class);
       assertThat(THREADS.getCurrentThreadAllocatedBytes() - before).isLessThan(1_000_000);

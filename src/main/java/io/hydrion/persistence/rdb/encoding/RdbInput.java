@@ -33,6 +33,7 @@ public final class RdbInput {
   /** A long string goes to its place in pieces of this length. */
   private static final int PIECE = 64 * 1024;
 
+  private static final int RESERVED_PER_BYTE = 128;
   private static final int HELD_MAX = 2;
 
   private static final int INT8 = 0;
@@ -422,9 +423,15 @@ public final class RdbInput {
   private @Nullable ByteBuffer placeFor(
       long stored, long length, IntFunction<@Nullable ByteBuffer> place) {
     requireBytes(stored);
-    return file != null && length > WINDOW && length <= Integer.MAX_VALUE - WINDOW
-        ? place.apply((int) length)
-        : null;
+    if (file == null || length <= WINDOW || length > Integer.MAX_VALUE - WINDOW) {
+      return null;
+    }
+    // A stream has no size that could expose a false length, so a part has to arrive first.
+    long part = Math.min(stored, length / RESERVED_PER_BYTE);
+    if (part > end - at) {
+      fetch(part);
+    }
+    return place.apply((int) length);
   }
 
   private boolean expand(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
