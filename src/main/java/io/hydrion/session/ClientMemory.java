@@ -91,6 +91,9 @@ public final class ClientMemory {
   /** Since when clients of the HTTP port have had a large response unsent. */
   private final Map<Session, Long> unsentSince = new ConcurrentHashMap<>();
 
+  /** Evicted clients whose large responses stay on the heap until their event loops end them. */
+  private final Set<Session> freeing = ConcurrentHashMap.newKeySet();
+
   /** Until then, the heap may still have the responses of a client that has been closed. */
   private volatile long freeingUntilMillis = Long.MIN_VALUE;
 
@@ -260,12 +263,20 @@ public final class ClientMemory {
 
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
-    tracked.remove(session);
-    if (unsentSince.remove(session) != null) {
+    boolean unused = stopCounting(session);
+    if (unsentSince.remove(session) != null || freeing.contains(session)) {
       freeingUntilMillis = clock.monotonicMillis() + SLOW_MILLIS;
+      freeing.remove(session);
     }
+  }
+
+  /** Returns whether the client has been counted until now. */
+  private boolean stopCounting(Session session) {
+    tracked.remove(session);
     session.endPendingLogin();
-    add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
+    long held = session.heldBytes.getAndSet(GONE);
+    add(session, -Math.max(0, held));
+    return held != GONE;
   }
 
   private void count(Session session) {
@@ -280,6 +291,9 @@ public final class ClientMemory {
     PendingLogins.Login login = session.pendingLogin();
     if (login != null) {
       login.hold(bytes);
+      return;
+    }
+    if (session.heldBytes.get() == GONE) {
       return;
     }
     if (session.isHttp && session.output().pendingBytes() > LARGE_RESPONSE_BYTES) {
@@ -349,7 +363,7 @@ public final class ClientMemory {
         evict(reader);
       }
     }
-    return excess > 0 || now < freeingUntilMillis;
+    return excess > 0 || !freeing.isEmpty() || now < freeingUntilMillis;
   }
 
   private void evict(long limit, boolean sparing) {
@@ -444,7 +458,10 @@ public final class ClientMemory {
     if (session.waiter() != null) {
       closing.add(session);
     }
-    forget(session);
+    boolean holdsResponse = unsentSince.remove(session) != null && freeing.add(session);
+    if (!stopCounting(session) && holdsResponse) {
+      freeing.remove(session); // its connection has ended meanwhile
+    }
     evicted.incrementAndGet();
     session.output().close(false);
   }

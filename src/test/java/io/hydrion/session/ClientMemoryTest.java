@@ -20,9 +20,9 @@ import org.junit.jupiter.api.Test;
 
 class ClientMemoryTest {
   private final Settings settings = new Settings(Config.defaults());
+  private final ManualClock clock = new ManualClock();
   private final Engine engine =
-      new Engine(
-          settings, parts -> List.of(), Map.of(), new ManualClock(), new SplittableRandom(1));
+      new Engine(settings, parts -> List.of(), Map.of(), clock, new SplittableRandom(1));
   private final ClientMemory memory = engine.context().clientMemory();
 
   @AfterEach
@@ -66,6 +66,23 @@ class ClientMemoryTest {
 
   private void limit(String value) {
     assertThat(settings.set("maxmemory-clients", value)).isNull();
+  }
+
+  @Test
+  void closedReader_holdsItsResponse_untilItsEventLoopHasEndedIt() {
+    Client reader = new Client(0);
+    reader.session.isHttp = true;
+    reader.pending = 1 << 20;
+    memory.update(reader.session);
+    memory.evict(reader.session);
+    clock.advanceMillis(60_000);
+    memory.updateAll();
+    assertThat(memory.closeSlowReaders()).isTrue();
+
+    engine.backend().clients().disconnected(reader.session);
+    memory.update(reader.session); // late, as from another thread
+    clock.advanceMillis(1000);
+    assertThat(memory.closeSlowReaders()).isFalse();
   }
 
   @Test

@@ -28,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
@@ -332,7 +333,14 @@ public final class Reclaimer implements DirectReclaim {
     if (!request.hasFlag(CommandFlags.DENYOOM) && request.hasFlag(CommandFlags.WRITE)) {
       evictExcess(worker, new OwnKeys(request).hashes()); // see Request.requireHeapWithinLimit
     }
-    return makeRoom(worker, request, 0, bytes);
+    return request.session().isHttp && request.hasFlag(CommandFlags.READONLY)
+        ? makeRoomBesideReaders(worker, request, bytes)
+        : makeRoom(worker, request, 0, bytes);
+  }
+
+  /** Stops evicting as soon as the slow readers of another event loop take the room. */
+  private boolean makeRoomBesideReaders(Worker worker, @Nullable Request request, long bytes) {
+    return makeRoom(worker, request, 0, bytes, () -> !context.clientMemory().closeSlowReaders());
   }
 
   /**
@@ -377,7 +385,7 @@ public final class Reclaimer implements DirectReclaim {
               && context.clientMemory().total() > budget.transientMax();
       if (!context.clientMemory().closeSlowReaders() && !awaitsReaders) {
         HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous reply
-        return makeRoomOnHeap(worker, bytes);
+        return mayWait ? makeRoomOnHeap(worker, bytes) : makeRoomBesideReaders(worker, null, bytes);
       }
       if (!mayWait || round == READER_ROUNDS_MAX) {
         return false;
@@ -399,6 +407,15 @@ public final class Reclaimer implements DirectReclaim {
    */
   private boolean makeRoom(
       Worker worker, @Nullable Request request, long spanBytes, long arrayBytes) {
+    return makeRoom(worker, request, spanBytes, arrayBytes, () -> true);
+  }
+
+  private boolean makeRoom(
+      Worker worker,
+      @Nullable Request request,
+      long spanBytes,
+      long arrayBytes,
+      BooleanSupplier mayEvict) {
     if (Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes))) {
       return true;
     }
@@ -409,7 +426,19 @@ public final class Reclaimer implements DirectReclaim {
         own,
         spanBytes,
         arrayBytes,
-        owed -> eviction.evictBytes(worker, owed, own.hashes()));
+        owed -> mayEvict.getAsBoolean() && evictTogether(worker, owed, own.hashes()));
+  }
+
+  /** Threads that have waited for the same cycle see the same shortage, and must not add up. */
+  private boolean evictTogether(Worker worker, long bytes, IntSet sparedHashes) {
+    long goal = context.keyspace().memory() - bytes;
+    for (long left = bytes; left > 0; ) {
+      if (!eviction.evictBytes(worker, Math.min(left, LARGE_BYTES), sparedHashes)) {
+        return false;
+      }
+      left = Math.min(left - LARGE_BYTES, context.keyspace().memory() - goal);
+    }
+    return true;
   }
 
   /**

@@ -176,7 +176,7 @@ final class BodyReader implements BodySink {
       refuse(refusal);
     }
     if (!isClosed) {
-      close();
+      stopReading();
       then.run();
     }
   }
@@ -185,13 +185,21 @@ final class BodyReader implements BodySink {
    * The rest of the body is read and discarded; otherwise the client might not see the response.
    */
   private void refuse(Throwable why) {
-    close();
+    stopReading();
     buffer.release();
     context.fail(why instanceof OutOfMemoryError ? OutputBuffer.outOfMemory() : why);
   }
 
+  /** An incomplete body is dropped. */
   @Override
   public void close() {
+    if (!isClosed) {
+      buffer.release();
+    }
+    stopReading();
+  }
+
+  private void stopReading() {
     isClosed = true;
     memory.removeReader(context.request(), this);
     releaseParked();
