@@ -4,11 +4,11 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.WordArguments;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
-import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -77,10 +77,10 @@ public final class HydrionClient implements AutoCloseable {
       throw new IllegalStateException("the client is closed");
     }
     ByteBuffer request = encode(arguments);
-    Result replies = run(request);
+    OwnedBytes replies = run(request);
     BufferPool.release(request.array());
     Object reply = reply(new RespReader(replies.array(), replies.length()));
-    BufferPool.release(replies.array());
+    replies.release();
     if (reply instanceof RespReader.ReplyError error) {
       throw refusal(error.message(), arguments);
     }
@@ -162,8 +162,8 @@ public final class HydrionClient implements AutoCloseable {
   }
 
   /** Runs a command on this thread, and waits for its reply. */
-  private Result run(ByteBuffer request) {
-    CompletableFuture<Result> result = connection.call(request.array(), request.position());
+  private OwnedBytes run(ByteBuffer request) {
+    CompletableFuture<OwnedBytes> result = connection.call(request.array(), request.position());
     if (!result.isDone()) {
       result.whenComplete((reply, failure) -> tasks.add(() -> {}));
     }

@@ -88,6 +88,11 @@ final class SlotInterceptor implements CommandInterceptor {
         && (known.number() != view.topology().epoch() || view.isHolding());
   }
 
+  @Override
+  public boolean mayReplaceReply(Request request) {
+    return !request.isNested() && request.command().name().equals("scan");
+  }
+
   /**
    * Slots may have left while SCAN ran. A script's own MOVED must not look like a redirection, or
    * it would be run again.

@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.audit.LogTags;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.store.arena.StoreFullException;
@@ -147,7 +148,7 @@ public final class BackgroundWork {
   private Request.@Nullable Work finish(
       Worker worker, Job job, CommandHandler then, boolean writes) {
     Request request = worker.request();
-    byte[] reply;
+    OwnedBytes reply;
     Request.Work more;
     worker.begin(job.beganNanos);
     try {

@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.memory.LargeReplies;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
@@ -246,14 +247,19 @@ public final class Blocking {
    */
   public static void release(
       Session session, byte[] reply, long position, @Nullable PendingReplies pending) {
+    release(session, OwnedBytes.wrap(reply), position, pending);
+  }
+
+  static void release(
+      Session session, OwnedBytes reply, long position, @Nullable PendingReplies pending) {
     reply(session, reply, position, pending);
     session.output().resume();
   }
 
   /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
   static void reply(
-      Session session, byte[] replies, long position, @Nullable PendingReplies pending) {
-    if (session.replies().takesReplies() && replies.length > 0) {
+      Session session, OwnedBytes replies, long position, @Nullable PendingReplies pending) {
+    if (session.replies().takesReplies() && replies.length() > 0) {
       session.output().reply(replies, position, pending);
     }
   }
@@ -292,14 +298,14 @@ public final class Blocking {
       shard.unlock();
     }
     for (BlockedClient waiter : waiting) {
-      byte[] reply = executor.serve(worker, waiter);
+      OwnedBytes reply = executor.serve(worker, waiter);
       if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
-        if (reply.length
+        if (reply.length()
             > LARGE_REPLY_BYTES) { // one entry of a stream may go to a thousand readers
           LargeReplies replies = context.clientMemory().replies();
-          waiter.session.output().whenSent(replies.lease(reply.length)::release);
+          waiter.session.output().whenSent(replies.lease(reply.length())::release);
           if (waiter != waiting.getLast() && defers(key, context.clock().monotonicMillis())) {
             return;
           }

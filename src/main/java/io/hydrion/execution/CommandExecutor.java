@@ -4,7 +4,7 @@ import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
-import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
@@ -373,7 +373,7 @@ public final class CommandExecutor {
    *
    * @return the reply; null when the client keeps waiting, or no longer waits
    */
-  byte @Nullable [] serve(Worker worker, BlockedClient waiter) {
+  @Nullable OwnedBytes serve(Worker worker, BlockedClient waiter) {
     RespWriter out = worker.servingOut();
     Request request = worker.servingRequest();
     worker.locks().awaitAll(waiter.shardSet);
@@ -403,7 +403,7 @@ public final class CommandExecutor {
         return null;
       }
       context.waiters().remove(waiter);
-      return copyReply(request, out, false);
+      return takeReply(request, out, false);
     } finally {
       out.clear();
       request.clear();
@@ -418,7 +418,7 @@ public final class CommandExecutor {
    * @param writes whether {@code then} needs writes to be allowed
    * @return the reply; null when more work has to be done first
    */
-  byte @Nullable [] finish(
+  @Nullable OwnedBytes finish(
       Worker worker, Request request, long shards, CommandHandler then, boolean writes) {
     try {
       if (writes) {
@@ -433,14 +433,14 @@ public final class CommandExecutor {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
       invoke(worker, request, handler, out);
-      return request.waits() ? null : copyReply(request, out, false);
+      return request.waits() ? null : takeReply(request, out, false);
     } finally {
       worker.locks().release();
     }
   }
 
   /** Runs a command on a thread of its own while only its client waits. */
-  byte[] offload(Worker worker, Request request) {
+  OwnedBytes offload(Worker worker, Request request) {
     LogTags.Source outer = LogTags.swap(request.session());
     try {
       if (stores.isUsed()) {
@@ -449,16 +449,16 @@ public final class CommandExecutor {
       awaitAllowed(worker, request);
       long changes = worker.stats().dirty;
       invokeWithRoom(worker, request, worker.out());
-      return copyReply(request, worker.out(), worker.stats().dirty != changes);
+      return takeReply(request, worker.out(), worker.stats().dirty != changes);
     } finally {
       LogTags.swap(outer);
       worker.locks().release();
     }
   }
 
-  /** Closes the client if the heap has no room for the copy. */
-  private byte[] copyReply(Request request, RespWriter out, boolean isOfWritingScript) {
-    byte[] reply = BufferPool.tryAllocate(out.length());
+  /** Closes the client if the heap has no room for a copy. */
+  private OwnedBytes takeReply(Request request, RespWriter out, boolean isOfWritingScript) {
+    OwnedBytes reply = out.tryDetach();
     if (reply == null) {
       boolean unused =
           context
@@ -467,15 +467,14 @@ public final class CommandExecutor {
               .makeRoomForResult(
                   request, out.length() + (long) SlabAllocator.SMALL_MAX, isOfWritingScript);
       request.worker().effects().append(); // the evictions
-      reply = BufferPool.tryAllocate(out.length());
+      reply = out.tryDetach();
     }
     if (reply == null) {
       LOG.warn("Closing client {}: no room for its reply", request.session().address());
       request.session().output().close(true);
-      reply = Bytes.EMPTY;
+      out.clear();
+      reply = OwnedBytes.wrap(Bytes.EMPTY);
     }
-    System.arraycopy(out.bytes(), 0, reply, 0, reply.length);
-    out.clear();
     return reply;
   }
 
@@ -782,6 +781,10 @@ public final class CommandExecutor {
         }
         if (request.command().has(CommandFlags.WRITE)) {
           write(request, handler, out, effects);
+        } else if (current != null
+            && session.peer() == Session.Peer.NODE
+            && current.mayReplaceReply(request)) {
+          out.withoutSink(() -> handler.handle(request, out));
         } else {
           handler.handle(request, out);
         }

@@ -13,6 +13,11 @@ public interface CommandInterceptor {
   /** What held when a script or a transaction began, for the checks of its commands. */
   interface Admission {}
 
+  /** Whether {@link #replied} has to see this read's reply, however long, before any is sent. */
+  default boolean mayReplaceReply(Request request) {
+    return false;
+  }
+
   /** Called after a command of another node has written its reply, from an offset on. */
   default void replied(Request request, RespWriter out, int from) {}
 

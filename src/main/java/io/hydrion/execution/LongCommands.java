@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
@@ -137,22 +138,23 @@ public final class LongCommands {
       if (session.isClosing() || threads.isShutdown()) {
         break;
       }
-      byte[] reply = run(worker, session, command);
-      if (reply.length > JOINED_MAX) {
-        Blocking.reply(session, replies.toByteArray(), position, pending);
+      OwnedBytes reply = run(worker, session, command);
+      if (reply.length() > JOINED_MAX) {
+        Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
         replies.reset();
         pending = null;
         Blocking.reply(
             session, reply, worker.effects().takePosition(), worker.takePendingReplies());
-        reply = Bytes.EMPTY;
+        reply = OwnedBytes.wrap(Bytes.EMPTY);
       }
       position = Math.max(position, worker.effects().takePosition());
       pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
-      replies.writeBytes(reply);
+      replies.write(reply.array(), 0, reply.length());
+      reply.release();
       long now = context.clock().nanos();
       // Nobody waits for the next command's end to learn of this one's.
       if (now - began > REPLY_DELAY_NS || !worker.changes().isEmpty()) {
-        Blocking.reply(session, replies.toByteArray(), position, pending);
+        Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
         replies.reset();
         position = 0;
         pending = null;
@@ -164,7 +166,7 @@ public final class LongCommands {
     workers.release(worker);
   }
 
-  private byte[] run(Worker worker, Session session, QueuedCommand command) {
+  private OwnedBytes run(Worker worker, Session session, QueuedCommand command) {
     worker.begin(context.clock().nanos());
     try {
       worker.out().setResp3(session.isResp3());

@@ -2,6 +2,7 @@ package io.hydrion.protocol;
 
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.util.function.Consumer;
@@ -69,6 +70,17 @@ public final class RespWriter {
   /** Sets where to drain a large buffer; without a sink it keeps growing. */
   public void setSink(@Nullable ReplySink value) {
     sink = value;
+  }
+
+  /** Runs a step that passes nothing to the sink, so that what it writes can be taken back. */
+  public void withoutSink(Runnable step) {
+    ReplySink outer = sink;
+    sink = null;
+    try {
+      step.run();
+    } finally {
+      sink = outer;
+    }
   }
 
   /** Sets a listener for the text of every error reply. */
@@ -139,6 +151,26 @@ public final class RespWriter {
       BufferPool.release(buffer);
       buffer = new byte[INITIAL];
     }
+  }
+
+  /**
+   * Hands over what has been written, and clears the writer. A long reply is not copied.
+   *
+   * @return null, and nothing has changed, when the heap has no room for the copy
+   */
+  public @Nullable OwnedBytes tryDetach() {
+    boolean isCopied = buffer.length <= KEPT_MAX || length < buffer.length / 2;
+    byte[] array = isCopied ? BufferPool.tryTake(length) : buffer;
+    if (array == null) {
+      return null;
+    } else if (isCopied) {
+      System.arraycopy(buffer, 0, array, 0, length);
+    } else {
+      buffer = new byte[INITIAL];
+    }
+    OwnedBytes written = new OwnedBytes(array, length, true);
+    clear();
+    return written;
   }
 
   /** Drops everything written after the buffer had this length. */

@@ -9,6 +9,7 @@ import io.hydrion.execution.eviction.OwnKeys;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.LargeReplies;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
@@ -24,7 +25,9 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -79,7 +82,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private final Session session;
   private final User user;
   private final Deque<Call> calls = new ArrayDeque<>();
-  private byte @Nullable [] served;
+  private final List<OwnedBytes> served = new ArrayList<>();
   private boolean isDisconnected;
   private long servedPosition;
   private @Nullable PendingReplies servedUnconfirmed;
@@ -96,21 +99,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private volatile long heldBytes;
   private volatile boolean exceedsLimit;
 
-  /**
-   * Replies in the first bytes of an array, which the caller may give to the {@link BufferPool}.
-   */
-  @SuppressWarnings("ArrayRecordComponent")
-  public record Result(byte[] array, int length) {
-    private byte[] toBytes() {
-      return array.length == length ? array : Bytes.copy(array, 0, length);
-    }
-  }
-
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
     final byte[] request;
     final int length;
-    final CompletableFuture<Result> result = new CompletableFuture<>();
+    final CompletableFuture<OwnedBytes> result = new CompletableFuture<>();
     byte[] replies = Bytes.EMPTY;
     int repliesLength;
     int at;
@@ -205,11 +198,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    *     an {@link IllegalStateException} when the connection is closed before the commands have run
    */
   public CompletableFuture<byte[]> call(byte[] request) {
-    return call(request, request.length).thenApply(Result::toBytes);
+    return call(request, request.length).thenApply(OwnedBytes::toBytes);
   }
 
   /** As above, for the first bytes of an array, and without a copy of the replies. */
-  public CompletableFuture<Result> call(byte[] request, int length) {
+  public CompletableFuture<OwnedBytes> call(byte[] request, int length) {
     Call call = new Call(request, length);
     executor.execute(
         () -> {
@@ -479,7 +472,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       repliesBytes = 0;
       backend.context().clientMemory().update(session); // or it would pass for a slow reader
     }
-    Result replies = new Result(call.replies, call.repliesLength);
+    OwnedBytes replies = new OwnedBytes(call.replies, call.repliesLength, true);
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && isTruncated(replies))) {
       fail(call);
@@ -499,17 +492,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /**
    * A command may fail when part of its reply has gone to the sink. Stale bytes follow that part.
    */
-  private boolean isTruncated(Result replies) {
-    return replies.length == 0
-        || (repliesMax != 0 && !Replies.areWhole(replies.array, 0, replies.length, true));
+  private boolean isTruncated(OwnedBytes replies) {
+    return replies.length() == 0
+        || (repliesMax != 0 && !Replies.areWhole(replies.array(), 0, replies.length(), true));
   }
 
-  private static Result refuse(PendingReplies pending, Result replies) {
+  private static OwnedBytes refuse(PendingReplies pending, OwnedBytes replies) {
     byte[] refused = pending.refuse(replies.toBytes());
-    return new Result(refused, refused.length);
+    return new OwnedBytes(refused, refused.length, true);
   }
 
-  private void completeWhenLogged(Call call, Result replies) {
+  private void completeWhenLogged(Call call, OwnedBytes replies) {
     if (call.position == 0
         || durability.whenAcknowledged(call.position, new Acknowledgement(call, replies))) {
       call.result.complete(replies);
@@ -520,7 +513,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     call.result.completeExceptionally(new IllegalStateException("the client has been closed"));
   }
 
-  private record Acknowledgement(Call call, Result replies) implements LogWaiter {
+  private record Acknowledgement(Call call, OwnedBytes replies) implements LogWaiter {
     @Override
     public void reached(long position) {
       call.result.complete(replies);
@@ -536,18 +529,18 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   // ---- called by others for this client
 
   @Override
-  public void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
+  public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
     synchronized (this) {
       if (isDisconnected) {
         return;
       }
-      int before = served == null ? 0 : served.length;
+      int before = servedBytes;
       servedUnconfirmed = PendingReplies.join(servedUnconfirmed, pending, before);
-      served = served == null ? bytes : Bytes.concat(served, bytes);
-      servedBytes = served.length;
+      served.add(bytes);
+      servedBytes = Math.addExact(before, bytes.length());
       servedPosition = Math.max(servedPosition, position);
       if (isServedLarge()) { // at once, so that the next script waits
-        extendLease(served.length);
+        extendLease(servedBytes);
       }
     }
   }
@@ -586,14 +579,17 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   private synchronized void takeServed(Call call) {
-    if (served != null) {
+    if (!served.isEmpty()) {
       servedBytes = 0;
       call.hasChanged = true; // or may have: another thread has run the command
-      append(call, served, 0, served.length, servedUnconfirmed);
+      for (OwnedBytes part : served) {
+        append(call, part.array(), 0, part.length(), servedUnconfirmed);
+        servedUnconfirmed = null; // it covers all parts
+        part.release();
+      }
       call.position = Math.max(call.position, servedPosition);
-      served = null;
+      served.clear();
       servedPosition = 0;
-      servedUnconfirmed = null;
     }
   }
 
@@ -657,7 +653,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Idle workers still point at the session, and so would keep a reply that nobody takes. */
   private synchronized void dropServed() {
     isDisconnected = true;
-    served = null;
+    served.clear();
     servedBytes = 0;
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.session;
 
+import io.hydrion.memory.OwnedBytes;
 import java.util.Arrays;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
@@ -53,13 +54,13 @@ public interface ClientOutput {
   }
 
   /**
-   * Sends the reply to a command that was blocked; {@link #resume} follows.
+   * Takes over and sends the reply to a command that was blocked; {@link #resume} follows.
    *
    * @param position the append log position that the reply has to wait for; 0: none
    * @param pending what it has to wait for from replicas; null: nothing
    */
-  default void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
-    send(bytes);
+  default void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
+    send(bytes.toBytes());
   }
 
   /**

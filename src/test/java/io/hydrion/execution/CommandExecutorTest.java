@@ -22,6 +22,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.testing.TestClient;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -294,6 +296,39 @@ class CommandExecutorTest {
     client.call("RPUSH", "mine", "x");
     assertThat(blocked.awaitReply()).isEqualTo("-NOPERM not any more");
     assertThat(client.call("LLEN", "mine")).isEqualTo(1L);
+  }
+
+  @Test
+  void interceptor_replacesEvenALongReply() {
+    client.call("SET", "k".repeat(400_000), "v");
+    client.session.setPeer(Session.Peer.NODE);
+    EngineParts.executor(engine)
+        .setInterceptor(
+            new CommandInterceptor() {
+              @Override
+              public @Nullable String refuse(Request request) {
+                return null;
+              }
+
+              @Override
+              public boolean mayReplaceReply(Request request) {
+                return true;
+              }
+
+              @Override
+              public void replied(Request request, RespWriter out, int from) {
+                out.truncate(from);
+                out.error("TRYAGAIN");
+              }
+            });
+    Worker worker = engine.backend().newWorker();
+    ByteArrayOutputStream sent = new ByteArrayOutputStream();
+    worker.out().setSink((bytes, length) -> sent.write(bytes, 0, length));
+    byte[] scan = Bytes.of("SCAN 0\r\n");
+    assertThat(engine.backend().dispatcher().process(client.session, worker, scan, 0, scan.length))
+        .isEqualTo(scan.length);
+    worker.out().drain();
+    assertThat(sent.toByteArray()).isEqualTo(Bytes.of("-TRYAGAIN\r\n"));
   }
 
   /** A subscriber that looks, whenever it is sent something, whether the sender holds locks. */

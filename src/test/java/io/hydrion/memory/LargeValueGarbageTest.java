@@ -19,13 +19,16 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
+import java.net.Socket;
 import java.net.URI;
 import java.net.URLConnection;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.function.LongSupplier;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -95,7 +98,7 @@ class LargeValueGarbageTest {
     "0, CACHE.SET k @ text/html; CACHE.GET k",
     "0, MULTI; SET k @; GET k; EXEC",
     "1, EVENT.APPEND s @",
-    "3, EVENT.APPEND s @; EVENT.READ s; EVENT.DELETE s",
+    "2, EVENT.APPEND s @; EVENT.READ s; EVENT.DELETE s",
     "1, 'EVAL redis.call(\"set\",KEYS[1],ARGV[1]) 1 k @'",
     "1, 'SET k @; EVAL return(redis.call(\"get\",KEYS[1])) 1 k'"
   })
@@ -113,6 +116,30 @@ class LargeValueGarbageTest {
             };
         assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
             .isLessThan(copiesLeft + 0.5);
+      }
+    }
+  }
+
+  @Test
+  void blockedClient() throws Throwable {
+    try (Jedis producer = new Jedis("127.0.0.1", server.port(), 60_000);
+        Socket consumer = new Socket("127.0.0.1", server.port())) {
+      consumer.setSoTimeout(60_000);
+      for (int size : SIZES) {
+        String value = "v".repeat(size);
+        byte[] reply = Bytes.of("*2\r\n$1\r\nl\r\n$" + size + "\r\n" + value + "\r\n");
+        Executable round =
+            () -> {
+              consumer.getOutputStream().write(Bytes.of("BLPOP l 0\r\n"));
+              Awaitility.await()
+                  .pollInSameThread()
+                  .pollInterval(Duration.ofMillis(1))
+                  .until(() -> producer.info("clients").contains("blocked_clients:1"));
+              producer.rpush("l", value);
+              assertThat(consumer.getInputStream().readNBytes(reply.length)).isEqualTo(reply);
+            };
+        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
+            .isLessThan(0.5);
       }
     }
   }

@@ -137,6 +137,9 @@ final class BodyReader implements BodySink {
   private void grow(long capacity) {
     exchange.holdInput(capacity - buffer.array().length);
     exchange.requireBuffer(capacity);
+    if (isClosed) { // making room has closed this client
+      throw OutputBuffer.outOfMemory();
+    }
     buffer.resize(capacity);
     if (parked != null) {
       buffer.add(parked);

@@ -12,9 +12,9 @@ import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.LargeReplies;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
-import io.hydrion.server.LocalConnection.Result;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
@@ -164,7 +164,7 @@ public final class Exchange {
   }
 
   /** As {@link #requireRoom}, but slow readers give way before keys do. */
-  public void requireRoomForResponse(long bytes) {
+  private void requireRoomForResponse(long bytes) {
     // Replies that have had their turn may use the heap's reserve: they may hold what was popped.
     if (!makeRoomForResponse(bytes) && (lease == null || !Heap.hasReserveFor(bytes))) {
       throw OutputBuffer.outOfMemory();
@@ -386,7 +386,7 @@ public final class Exchange {
 
   private void finish(
       OutputBuffer commands,
-      @Nullable Result result,
+      @Nullable OwnedBytes result,
       @Nullable Throwable failure,
       boolean isConverted,
       Consumer<OutputBuffer> then) {

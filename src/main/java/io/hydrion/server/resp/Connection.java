@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
@@ -22,6 +23,8 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.buffer.UnpooledHeapByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
@@ -89,7 +92,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
    * position and the replicas it waits for.
    */
   private record Message(
-      byte[] bytes,
+      OwnedBytes bytes,
       BooleanSupplier wanted,
       long position,
       @Nullable PendingReplies pendingReplies,
@@ -767,16 +770,16 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void send(byte[] bytes, BooleanSupplier wanted) {
-    send(new Message(bytes, wanted, 0, null, null));
+    send(new Message(OwnedBytes.wrap(bytes), wanted, 0, null, null));
   }
 
   @Override
   public void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
-    send(new Message(bytes, wanted, 0, null, sent));
+    send(new Message(OwnedBytes.wrap(bytes), wanted, 0, null, sent));
   }
 
   @Override
-  public void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
+  public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
     send(new Message(bytes, () -> true, position, pending, null));
   }
 
@@ -798,7 +801,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (session.isCutOff()) {
       return;
     }
-    messageBytes.addAndGet(message.bytes.length); // first: the count covers the whole queue
+    messageBytes.addAndGet(message.bytes.length()); // first: the count covers the whole queue
     messages.add(message);
     if (scheduled.compareAndSet(false, true)) {
       execute(this::sendMessages);
@@ -819,7 +822,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     ByteBuf batch = null;
     long left = messageBytes.get();
     for (Message message; left >= 0 && (message = messages.poll()) != null; ) {
-      int length = message.bytes.length;
+      int length = message.bytes.length();
       left -= length;
       messageBytes.addAndGet(-length);
       if (!channel.isActive() || session.isCutOff() || !message.wanted.getAsBoolean()) {
@@ -835,14 +838,25 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
       }
       if (batch != null) {
-        batch.writeBytes(message.bytes);
+        batch.writeBytes(message.bytes.array(), 0, length);
+        message.bytes.release();
       } else {
-        write(Unpooled.wrappedBuffer(message.bytes), promise(message.sent), message.pendingReplies);
+        write(wrap(message.bytes), promise(message.sent), message.pendingReplies);
       }
     }
     if (batch != null) {
       write(batch, channel.voidPromise());
     }
+  }
+
+  private static ByteBuf wrap(OwnedBytes bytes) {
+    return new UnpooledHeapByteBuf(
+        UnpooledByteBufAllocator.DEFAULT, bytes.array(), bytes.array().length) {
+      @Override
+      protected void freeArray(byte[] array) {
+        bytes.release();
+      }
+    }.writerIndex(bytes.length());
   }
 
   /** Closes at once; called by the connection's own loop. */
