@@ -3,6 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
@@ -78,15 +79,26 @@ final class Forwarder implements ClusterState.Forwarding {
       ForwardedClient caller,
       Kind kind,
       int slot,
-      byte[] commands,
+      OwnedBytes commands,
       int count,
-      Consumer<byte[]> then) {
+      Consumer<OwnedBytes> then) {
+    /** One long command, with arrays that are not reused. */
+    Call(ForwardedClient caller, int slot, byte[] command, Consumer<byte[]> then) {
+      this(
+          caller,
+          Kind.LONG,
+          slot,
+          OwnedBytes.wrap(command),
+          1,
+          reply -> then.accept(reply.toBytes()));
+    }
+
     Call by(ForwardedClient other) {
       return new Call(other, kind, slot, commands, count, then);
     }
 
     long bytes() {
-      return (long) CALL_BYTES + commands.length;
+      return (long) CALL_BYTES + commands.length();
     }
   }
 
@@ -221,14 +233,12 @@ final class Forwarder implements ClusterState.Forwarding {
       take(call, null);
       return;
     }
-    byte[] commands;
+    OwnedBytes commands;
     try {
       commands =
-          target == null
-              ? call.commands
-              : Copies.make(call.bytes(), () -> Bytes.concat(ASKING, call.commands));
+          target == null ? call.commands : Copies.make(call.bytes(), () -> asking(call.commands));
     } catch (StoreFullException e) {
-      take(call, NO_MEMORY);
+      take(call, OwnedBytes.wrap(NO_MEMORY));
       return;
     }
     int count = target == null ? call.count : call.count + 1;
@@ -256,14 +266,14 @@ final class Forwarder implements ClusterState.Forwarding {
         commands,
         count,
         reply -> {
-          if (call.kind == Kind.WATCH && reply != null && reply[0] == '+') {
+          if (call.kind == Kind.WATCH && reply != null && reply.array()[0] == '+') {
             watched(new Watch(link, call.slot));
           }
           if (call.kind == Kind.BLOCKING) {
             waits.remove(link);
             blocked = null;
           }
-          if (reply != null && Replies.hasCode(reply, "UNBLOCKED") && takeOwnUnblock()) {
+          if (reply != null && hasCode(reply, "UNBLOCKED") && takeOwnUnblock()) {
             transmit(call.by(ForwardedClient.of(session)), topology, asks);
           } else {
             take(call, reply);
@@ -271,23 +281,37 @@ final class Forwarder implements ClusterState.Forwarding {
         });
   }
 
-  private static boolean isRedirection(byte[] reply) {
-    return reply[0] == '-' && Proxy.isRedirection(Bytes.string(reply).substring(1));
+  private static OwnedBytes asking(OwnedBytes commands) {
+    byte[] both = Arrays.copyOf(ASKING, ASKING.length + commands.length());
+    System.arraycopy(commands.array(), 0, both, ASKING.length, commands.length());
+    return OwnedBytes.wrap(both);
+  }
+
+  private static boolean hasCode(OwnedBytes reply, String code) {
+    return reply.array()[0] == '-' && Replies.hasCode(reply.array(), code);
+  }
+
+  private static boolean isRedirection(OwnedBytes reply) {
+    return reply.array()[0] == '-'
+        && Proxy.isRedirection(Bytes.string(reply.array(), 1, reply.length() - 1));
   }
 
   /** The error of a script comes with a second minus sign. */
-  private static byte[] unescape(byte[] reply) {
-    return reply[0] == '-' && reply[1] == '-' ? Arrays.copyOfRange(reply, 1, reply.length) : reply;
+  private static OwnedBytes unescape(OwnedBytes reply) {
+    byte[] a = reply.array();
+    return a[0] == '-' && a[1] == '-'
+        ? OwnedBytes.wrap(Arrays.copyOfRange(a, 1, reply.length()))
+        : reply;
   }
 
-  private void take(Call call, byte @Nullable [] received) {
-    byte[] reply = received == null ? UNREACHABLE : received;
+  private void take(Call call, @Nullable OwnedBytes received) {
+    OwnedBytes reply = received == null ? OwnedBytes.wrap(UNREACHABLE) : received;
     boolean isFinal;
     boolean resumes = false;
     synchronized (this) {
       isFinal = !isRedirection(reply) || attempts >= ATTEMPTS_MAX;
       if (!isFinal) {
-        redirects.add(new Redirect(call, Replies.hasCode(reply, "ASK")));
+        redirects.add(new Redirect(call, hasCode(reply, "ASK")));
       }
       inFlight--;
       if (isIdle()) {
@@ -300,6 +324,9 @@ final class Forwarder implements ClusterState.Forwarding {
     }
     if (isFinal) {
       release(call.bytes());
+      if (received != null) { // a link that has failed may still be reading them
+        call.commands.release();
+      }
       call.then.accept(unescape(reply));
     }
     if (resumes) {
@@ -380,14 +407,19 @@ final class Forwarder implements ClusterState.Forwarding {
         0,
         call.commands,
         call.count,
-        reply ->
-            call.then.accept(
-                reply == null ? UNREACHABLE : isRedirection(reply) ? aborted(call.caller) : reply));
+        reply -> {
+          if (reply == null) {
+            call.then.accept(OwnedBytes.wrap(UNREACHABLE));
+          } else {
+            call.commands.release();
+            call.then.accept(isRedirection(reply) ? aborted(call.caller) : reply);
+          }
+        });
   }
 
   /** The reply to EXEC when a watched key has changed. */
-  static byte[] aborted(ForwardedClient caller) {
-    return Bytes.of(caller.isResp3() ? "_\r\n" : "*-1\r\n");
+  static OwnedBytes aborted(ForwardedClient caller) {
+    return OwnedBytes.wrap(Bytes.of(caller.isResp3() ? "_\r\n" : "*-1\r\n"));
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.ClientOutput;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,7 @@ public interface ForwardingTransport {
      *
      * @param caller the client on whose behalf they run
      * @param epoch that of the topology which has routed them; 0: none has
+     * @param commands borrowed until a reply has come, which is pooled only if they are
      * @param count the number of commands; only the reply to the last one is returned
      * @param then gets the reply, on any thread; null: the node cannot be reached, or the
      *     connection has broken, and the commands may have run
@@ -21,9 +23,24 @@ public interface ForwardingTransport {
     void send(
         ForwardedClient caller,
         long epoch,
+        OwnedBytes commands,
+        int count,
+        Consumer<@Nullable OwnedBytes> then);
+
+    /** As above, with arrays that are not reused. */
+    default void send(
+        ForwardedClient caller,
+        long epoch,
         byte[] commands,
         int count,
-        Consumer<byte @Nullable []> then);
+        Consumer<byte @Nullable []> then) {
+      send(
+          caller,
+          epoch,
+          OwnedBytes.wrap(commands),
+          count,
+          reply -> then.accept(reply == null ? null : reply.toBytes()));
+    }
   }
 
   /** A connection to another node; it does not reconnect. */

@@ -10,6 +10,7 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -194,10 +195,12 @@ final class Proxy {
       execWatched(request, forwarder);
     } else if (request.isWrite()
         && (isCutOff() || ScatterGather.needsFailedNode(cluster.view().topology(), request))) {
-      delivery(request, true).accept(DOWN); // or it would be done in part
+      delivery(request, true).accept(OwnedBytes.wrap(DOWN)); // or it would be done in part
     } else {
       track(request);
-      ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
+      Consumer<OwnedBytes> delivery = delivery(request, true);
+      ScatterGather.run(
+          forwarder, cluster.view(), request, reply -> delivery.accept(OwnedBytes.wrap(reply)));
     }
     return true;
   }
@@ -224,13 +227,13 @@ final class Proxy {
     } else if (kind == Kind.WATCH
         && forwarder.watchedSlot() >= 0
         && forwarder.watchedSlot() != slot) {
-      delivery(request, true).accept(CROSS_SLOT);
+      delivery(request, true).accept(OwnedBytes.wrap(CROSS_SLOT));
     } else {
       Call call;
       try {
         call = call(request, kind, slot, isAlone);
       } catch (ReplyTooLargeException e) {
-        delivery(request, isAlone).accept(Forwarder.NO_MEMORY);
+        delivery(request, isAlone).accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
         return;
       }
       forwarder.send(call, topology, asks);
@@ -259,11 +262,11 @@ final class Proxy {
     try {
       call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
     } catch (ReplyTooLargeException e) {
-      delivery(request, true).accept(Forwarder.NO_MEMORY);
+      delivery(request, true).accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
     }
     if (slots.cardinality() > 1 || !session.watched().watchesOnly(call.slot())) {
-      call.then().accept(CROSS_SLOT);
+      call.then().accept(OwnedBytes.wrap(CROSS_SLOT));
     } else if (session.watched().watchedKeys() > 0
         || session.watched().isDirty()) { // the slot has moved since WATCH
       call.then().accept(Forwarder.aborted(call.caller()));
@@ -274,19 +277,20 @@ final class Proxy {
 
   private Call call(Request request, Kind kind, int slot, boolean suspends) {
     Session session = request.session();
-    RespWriter commands = new RespWriter();
-    int count = write(request, commands);
-    byte[] bytes = commands.toBytes();
+    Transaction transaction = session.transaction();
+    long queued = transaction == null ? 0 : transaction.memory() + transaction.memory() / 64;
+    int count = transaction == null ? 1 : transaction.size() + 2;
+    OwnedBytes bytes = RespWriter.pooled(queued + request.respLength(), out -> write(request, out));
     track(request);
     int selected = selectedAfter(request);
     if (selected == StoreCheck.UNKNOWN) {
       return new Call(
           ForwardedClient.of(session), kind, slot, bytes, count, delivery(request, suspends));
     }
-    Consumer<byte[]> delivery = delivery(request, true);
-    Consumer<byte[]> then =
+    Consumer<OwnedBytes> delivery = delivery(request, true);
+    Consumer<OwnedBytes> then =
         reply -> {
-          if (reply[0] == '*' && reply[1] != '-') { // the transaction has run
+          if (reply.array()[0] == '*' && reply.array()[1] != '-') { // the transaction has run
             session.selectDatabase(selected);
           }
           delivery.accept(reply);
@@ -362,19 +366,15 @@ final class Proxy {
     }
   }
 
-  /** Writes a command, or all of a transaction; returns how many there are. */
-  private static int write(Request request, RespWriter out) {
+  /** Writes a command, or all of a transaction. */
+  private static void write(Request request, RespWriter out) {
     Transaction transaction = request.session().transaction();
-    if (transaction == null) {
-      request.writeTo(out);
-      return 1;
+    if (transaction != null) {
+      out.array(1);
+      out.bulk("MULTI");
+      transaction.commands().forEach(command -> write(command, out));
     }
-    out.reserve(transaction.memory() + transaction.memory() / 64);
-    out.array(1);
-    out.bulk("MULTI");
-    transaction.commands().forEach(command -> write(command, out));
     request.writeTo(out);
-    return transaction.size() + 2;
   }
 
   private static void write(QueuedCommand command, RespWriter out) {
@@ -386,14 +386,13 @@ final class Proxy {
 
   /** Moves a blocked client's wait to the node that now has the slot. */
   void forwardBlocked(Session session, QueuedCommand command, int slot) {
-    Consumer<byte[]> then = reply -> Blocking.release(session, reply, 0, null);
+    Consumer<OwnedBytes> then = reply -> Blocking.release(session, reply, 0, null);
     Call call;
     try {
-      RespWriter out = new RespWriter();
-      write(command, out);
-      call = new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, out.toBytes(), 1, then);
+      OwnedBytes bytes = RespWriter.pooled(command.memory(), out -> write(command, out));
+      call = new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, bytes, 1, then);
     } catch (ReplyTooLargeException e) {
-      then.accept(Forwarder.NO_MEMORY);
+      then.accept(OwnedBytes.wrap(Forwarder.NO_MEMORY));
       return;
     }
     forwarder(session).send(call, cluster.view().topology(), false);
@@ -402,7 +401,7 @@ final class Proxy {
   /**
    * Where the reply to a client's command goes; the client is suspended until then if necessary.
    */
-  private static Consumer<byte[]> delivery(Request request, boolean suspends) {
+  private static Consumer<OwnedBytes> delivery(Request request, boolean suspends) {
     Session session = request.session();
     boolean isMuted = request.worker().out().isMuted();
     ClientOutput.Slot place = suspends || isMuted ? null : session.output().reserve();

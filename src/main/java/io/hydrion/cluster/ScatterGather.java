@@ -3,7 +3,6 @@ package io.hydrion.cluster;
 import static io.hydrion.cluster.Forwarder.NO_MEMORY;
 
 import io.hydrion.cluster.Forwarder.Call;
-import io.hydrion.cluster.Forwarder.Kind;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
@@ -174,9 +173,7 @@ final class ScatterGather {
       for (int i = 0; i < parts.size(); i++) {
         Part part = parts.get(i);
         forwarder.send(
-            new Call(caller, Kind.LONG, part.slot, part.command, 1, gathering.part(i)),
-            topology,
-            false);
+            new Call(caller, part.slot, part.command, gathering.part(i)), topology, false);
       }
     }
   }
@@ -301,9 +298,7 @@ final class ScatterGather {
           }
         };
     forwarder.send(
-        new Call(ForwardedClient.of(request.session()), Kind.LONG, slot, command, 1, answer),
-        topology,
-        false);
+        new Call(ForwardedClient.of(request.session()), slot, command, answer), topology, false);
   }
 
   /** Whether a command continues a SCAN that has gone over several nodes. */

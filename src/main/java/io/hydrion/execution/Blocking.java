@@ -250,7 +250,8 @@ public final class Blocking {
     release(session, OwnedBytes.wrap(reply), position, pending);
   }
 
-  static void release(
+  /** As above; takes the reply over. */
+  public static void release(
       Session session, OwnedBytes reply, long position, @Nullable PendingReplies pending) {
     reply(session, reply, position, pending);
     session.output().resume();

@@ -59,6 +59,26 @@ public final class RespWriter {
     this.limit = limit;
   }
 
+  /**
+   * Returns what a step writes, in an array from the pool.
+   *
+   * @param bytes about how long that is
+   * @throws ReplyTooLargeException when the heap has no room for it
+   */
+  public static OwnedBytes pooled(long bytes, Consumer<RespWriter> step) {
+    RespWriter out = new RespWriter();
+    long padded = bytes + 32; // each element asks for room for the longest header
+    if (padded > INITIAL) {
+      byte[] array = padded > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) padded);
+      if (array == null) {
+        throw new ReplyTooLargeException();
+      }
+      out.buffer = array;
+    }
+    step.accept(out);
+    return new OwnedBytes(out.buffer, out.length, true);
+  }
+
   public void setResp3(boolean value) {
     resp3 = value;
   }

@@ -11,7 +11,7 @@ public interface ClientOutput {
   /** The place of a reply that is still to come. */
   interface Slot {
     /** Puts the reply there. Any thread may call it. */
-    void fill(byte[] reply);
+    void fill(OwnedBytes reply);
   }
 
   /**

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.memory.Allocations;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.time.Duration;
@@ -18,6 +19,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.Protocol;
@@ -65,6 +69,48 @@ class ClusterProxyTest extends TwoNodes {
               expected.forEach(k -> pipeline.incr("a"));
               assertThat(pipeline.syncAndReturnAll()).isEqualTo(expected);
               assertThat(increment(client, "a")).containsExactly(++count[0]);
+            });
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {200_000, 1_500_000})
+  void largeValues_leaveNoGarbage(int size) throws Throwable {
+    String value = "v".repeat(size);
+    try (Jedis client = connect(first)) {
+      Executable round =
+          () -> {
+            client.set("a", value);
+            assertThat(client.get("a")).isEqualTo(value);
+            client.watch("a");
+            var transaction = client.multi();
+            transaction.setGet("a", value);
+            assertThat(transaction.exec()).containsExactly(value);
+          };
+      assertThat(Allocations.copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
+    }
+  }
+
+  @Test
+  void largeValues_stayIntactWhileTheSlotMoves() throws IOException {
+    List<Hydrion> owners = List.of(second, join(), first);
+    int[] count = {0};
+    try (Jedis client = connect(first)) {
+      for (int i = 0; i < 6; i++) {
+        move(
+            owners.get(i % 3),
+            owners.get((i + 1) % 3),
+            () -> {
+              Pipeline pipeline = client.pipelined();
+              List<String> expected = new ArrayList<>();
+              for (int k = 0; k < 20; k++) {
+                String value = (++count[0] + ",").repeat(8000 + 300 * k);
+                pipeline.set("a", value);
+                pipeline.get("a");
+                expected.addAll(List.of("OK", value));
+              }
+              assertThat(pipeline.syncAndReturnAll()).isEqualTo(expected);
             });
       }
     }

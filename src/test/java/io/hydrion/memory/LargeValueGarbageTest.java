@@ -1,9 +1,9 @@
 package io.hydrion.memory;
 
+import static io.hydrion.memory.Allocations.copies;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import com.sun.management.ThreadMXBean;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.event.proto.Proto;
@@ -17,7 +17,6 @@ import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpVersion;
 import java.io.IOException;
 import java.io.InputStream;
-import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.Socket;
 import java.net.URI;
@@ -27,7 +26,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
-import java.util.function.LongSupplier;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,9 +39,7 @@ import redis.clients.jedis.Jedis;
 
 /** Requests with large values reuse their memory. In the cases, {@code @} stands for a value. */
 class LargeValueGarbageTest {
-  private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
   private static final int[] SIZES = {200_000, 1_500_000};
-  private static final int ROUNDS = 12;
 
   @TempDir Path directory;
   private Hydrion server;
@@ -65,24 +61,6 @@ class LargeValueGarbageTest {
   @AfterEach
   void stop() {
     server.close();
-  }
-
-  private static long allocatedByOtherThreads() {
-    return THREADS.getTotalThreadAllocatedBytes() - THREADS.getCurrentThreadAllocatedBytes();
-  }
-
-  /**
-   * The least of several rounds: the first ones fill the pools, and background work adds to any.
-   */
-  private static double copies(int size, LongSupplier allocated, Executable round)
-      throws Throwable {
-    long least = Long.MAX_VALUE;
-    for (int i = 0; i < ROUNDS; i++) {
-      long before = allocated.getAsLong();
-      round.execute();
-      least = Math.min(least, allocated.getAsLong() - before);
-    }
-    return (double) least / size;
   }
 
   @ParameterizedTest
@@ -114,8 +92,7 @@ class LargeValueGarbageTest {
                     () -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
               }
             };
-        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-            .isLessThan(copiesLeft + 0.5);
+        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(copiesLeft + 0.5);
       }
     }
   }
@@ -138,8 +115,7 @@ class LargeValueGarbageTest {
               producer.rpush("l", value);
               assertThat(consumer.getInputStream().readNBytes(reply.length)).isEqualTo(reply);
             };
-        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-            .isLessThan(0.5);
+        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
       }
     }
   }
@@ -162,8 +138,7 @@ class LargeValueGarbageTest {
       String value = "v".repeat(size);
       server.client().set("k", value);
       Executable round = () -> assertThat(request(method, path, body, value)).isEqualTo(response);
-      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(0.5);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
     }
   }
 
@@ -205,8 +180,7 @@ class LargeValueGarbageTest {
       String data = createStream("s" + size, size);
       String path = "/streams/s" + size + suffix;
       Executable round = () -> assertThat(request(method, path, body, data)).contains(part);
-      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
     }
   }
 
@@ -221,8 +195,7 @@ class LargeValueGarbageTest {
           () ->
               assertThat(request("POST", "/v1/execute", body, value))
                   .isEqualTo("{\"results\":[\"\\n@\"]}");
-      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
     }
   }
 
@@ -249,8 +222,7 @@ class LargeValueGarbageTest {
                   .contains("<data>", "grpc-status:0");
             }
           };
-      assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-          .isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
     }
   }
 
@@ -290,11 +262,10 @@ class LargeValueGarbageTest {
                                 .compose(HttpClientResponse::body))
                     .await();
 
-        assertThat(copies(size, LargeValueGarbageTest::allocatedByOtherThreads, round))
-            .isLessThan(1.6);
+        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
         assertThat((List<?>) server.client().call("EVENT.INFO", stream))
             .element(1)
-            .isEqualTo((long) ROUNDS);
+            .isEqualTo((long) Allocations.ROUNDS);
       }
     } finally {
       vertx.close().await();
@@ -312,7 +283,8 @@ class LargeValueGarbageTest {
             byte[] read = (byte[]) server.client().call(Bytes.of("GET"), key);
             assertThat(Arrays.mismatch(read, value)).isNegative();
           };
-      assertThat(copies(size, THREADS::getCurrentThreadAllocatedBytes, round)).isLessThan(1.5);
+      assertThat(copies(size, Allocations.THREADS::getCurrentThreadAllocatedBytes, round))
+          .isLessThan(1.5);
     }
   }
 }

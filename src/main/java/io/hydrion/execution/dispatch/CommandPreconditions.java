@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * check.
  */
 final class CommandPreconditions {
-  /** A command for another node is written to an array that grows, and then copied. */
+  /** A command that is split among nodes is written to arrays that grow, and then copied. */
   private static final int FORWARDED_COPIES = 3;
 
   private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);

@@ -577,10 +577,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   /** Sends a reply that has come from another node, and those that had to wait for it. */
-  private void fill(ReplyQueue.Item item, byte[] reply) {
+  private void fill(ReplyQueue.Item item, OwnedBytes reply) {
     ReplyQueue current = order;
     if (current != null && channel.isActive()) {
-      current.fill(item, Unpooled.wrappedBuffer(reply), this::writeNow);
+      current.fill(item, wrap(reply), this::writeNow);
       loop.sendLater(this, channel.eventLoop());
       if (current.isEmpty()) {
         if (input.length() == 0) {

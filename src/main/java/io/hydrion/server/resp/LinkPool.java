@@ -1,6 +1,7 @@
 package io.hydrion.server.resp;
 
 import io.hydrion.cluster.ForwardedClient;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.ClusterState;
@@ -40,10 +41,10 @@ final class LinkPool {
   record Commands(
       ForwardedClient caller,
       long epoch,
-      byte[] bytes,
+      OwnedBytes bytes,
       int count,
       boolean isBrief,
-      Consumer<byte @Nullable []> then) {}
+      Consumer<@Nullable OwnedBytes> then) {}
 
   /** Clients that may share a batch. */
   private record Group(String user, ClusterState.Acks acks) {}
@@ -191,8 +192,8 @@ final class LinkPool {
   private void transmit(Borrower client, Batch batch) {
     client.endLeftovers();
     for (Commands next; (next = client.unsent.poll()) != null; ) {
-      Consumer<byte @Nullable []> then = next.then;
-      Consumer<byte @Nullable []> answered = reply -> answer(client, batch, then, reply);
+      Consumer<@Nullable OwnedBytes> then = next.then;
+      Consumer<@Nullable OwnedBytes> answered = reply -> answer(client, batch, then, reply);
       client.unanswered++;
       batch.room = next.isBrief ? Math.max(0, batch.room - 1) : 0;
       if (!batch.link.trySend(next.caller, next.epoch, next.bytes, next.count, answered)) {
@@ -202,7 +203,10 @@ final class LinkPool {
   }
 
   private void answer(
-      Borrower client, Batch batch, Consumer<byte @Nullable []> then, byte @Nullable [] reply) {
+      Borrower client,
+      Batch batch,
+      Consumer<@Nullable OwnedBytes> then,
+      @Nullable OwnedBytes reply) {
     List<Commands> failed = List.of();
     if (--client.unanswered == 0) {
       client.batch = null;
@@ -300,7 +304,9 @@ final class LinkPool {
     client.isGone = true;
     if (!client.unsent.isEmpty()) {
       long bytes =
-          client.unsent.stream().mapToLong(each -> each.bytes.length + NodeLink.ENTRY_BYTES).sum();
+          client.unsent.stream()
+              .mapToLong(each -> each.bytes.length() + NodeLink.ENTRY_BYTES)
+              .sum();
       LinkMemory leftovers =
           new LinkMemory(memory, node, () -> bytes, () -> loop.execute(() -> fail(client)));
       client.leftovers = leftovers;

@@ -12,6 +12,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.execution.DirectReclaim;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Replies;
 import io.hydrion.server.Backend;
 import io.hydrion.session.ClusterState;
@@ -53,7 +54,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private static final Logger LOG = LogManager.getLogger(NodeLink.class);
 
   /** Who waits for a reply, after some that nobody needs. */
-  private record Expected(int skipped, int bytes, Consumer<byte @Nullable []> then) {}
+  private record Expected(
+      int skipped, int bytes, boolean isPooled, Consumer<@Nullable OwnedBytes> then) {}
 
   private final String node;
   private final boolean isResp3;
@@ -70,7 +72,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private final Object lock = new Object();
 
   private final Deque<Expected> expected = new ArrayDeque<>();
-  private List<byte[]> unsent = new ArrayList<>();
+  private List<OwnedBytes> unsent = new ArrayList<>();
   private volatile @Nullable Channel channel;
   private boolean isFlushing;
   private boolean isAccepted;
@@ -139,9 +141,9 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   public void send(
       ForwardedClient caller,
       long epoch,
-      byte[] commands,
+      OwnedBytes commands,
       int count,
-      Consumer<byte @Nullable []> then) {
+      Consumer<@Nullable OwnedBytes> then) {
     if (!trySend(caller, epoch, commands, count, then)) {
       then.accept(null);
     }
@@ -151,9 +153,9 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   boolean trySend(
       ForwardedClient caller,
       long epoch,
-      byte[] commands,
+      OwnedBytes commands,
       int count,
-      Consumer<byte @Nullable []> then) {
+      Consumer<@Nullable OwnedBytes> then) {
     synchronized (lock) {
       if (isClosed) {
         return false;
@@ -191,10 +193,14 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return true;
   }
 
-  private void add(byte[] commands, int count, Consumer<byte @Nullable []> then) {
-    expected.add(new Expected(count - 1, ENTRY_BYTES, then));
+  private void add(byte[] commands, int count, Consumer<@Nullable OwnedBytes> then) {
+    add(OwnedBytes.wrap(commands), count, then);
+  }
+
+  private void add(OwnedBytes commands, int count, Consumer<@Nullable OwnedBytes> then) {
+    expected.add(new Expected(count - 1, ENTRY_BYTES, commands.isPooled(), then));
     unsent.add(commands);
-    waitingBytes.addAndGet((long) ENTRY_BYTES + commands.length);
+    waitingBytes.addAndGet((long) ENTRY_BYTES + commands.length());
   }
 
   private static byte[] impersonate(String user, String permissions, ClusterState.Acks acks) {
@@ -211,20 +217,21 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private void flush(Channel open) {
-    List<byte[]> commands;
+    List<OwnedBytes> commands;
     synchronized (lock) {
       isFlushing = false;
       commands = unsent;
       unsent = new ArrayList<>();
     }
     ByteBuf out = null;
-    for (byte[] next : commands) {
-      waitingBytes.addAndGet(-next.length);
-      if (out != null && out.readableBytes() + (long) next.length > KEPT_MAX) {
+    for (OwnedBytes next : commands) {
+      waitingBytes.addAndGet(-next.length());
+      if (out != null && out.readableBytes() + (long) next.length() > KEPT_MAX) {
         open.write(out, open.voidPromise());
         out = null;
       }
-      out = (out == null ? open.alloc().ioBuffer() : out).writeBytes(next);
+      out =
+          (out == null ? open.alloc().ioBuffer() : out).writeBytes(next.array(), 0, next.length());
     }
     if (out != null) {
       open.writeAndFlush(out, open.voidPromise());
@@ -264,20 +271,22 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   /** Sends a command of the login, and passes its status reply on. */
   private void exchange(byte[] command, Consumer<String> then) {
-    Consumer<byte @Nullable []> onReply =
+    Consumer<@Nullable OwnedBytes> onReply =
         reply -> {
-          if (reply != null && reply[0] == '+') {
-            then.accept(Bytes.string(reply).substring(1).strip());
+          if (reply != null && reply.array()[0] == '+') {
+            then.accept(Bytes.string(reply.toBytes()).substring(1).strip());
           } else if (reply != null) {
-            abandon(Bytes.string(reply).strip());
+            abandon(Bytes.string(reply.toBytes()).strip());
           }
         };
-    sendFirst(List.of(new Expected(0, 0, onReply)), command);
+    sendFirst(List.of(new Expected(0, 0, false, onReply)), command);
   }
 
   private void greet() {
     sendFirst(
-        List.of(new Expected(1, 0, this::checkAccepted), new Expected(0, 0, this::takeClientId)),
+        List.of(
+            new Expected(1, 0, false, this::checkAccepted),
+            new Expected(0, 0, false, this::takeClientId)),
         hello(),
         impersonate("", "", ClusterState.Acks.DEFAULT),
         command("CLIENT", "ID"));
@@ -299,9 +308,9 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     close();
   }
 
-  private void takeClientId(byte @Nullable [] reply) {
-    if (reply != null && reply[0] == ':') {
-      clientId = Bytes.parseLong(reply, 1, reply.length - 3);
+  private void takeClientId(@Nullable OwnedBytes reply) {
+    if (reply != null && reply.array()[0] == ':') {
+      clientId = Bytes.parseLong(reply.array(), 1, reply.length() - 3);
     }
   }
 
@@ -314,15 +323,15 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   /** Sends commands only to a node that runs them with the permissions of their clients. */
-  private void checkAccepted(byte @Nullable [] reply) {
-    if (reply != null && reply[0] == '+') {
+  private void checkAccepted(@Nullable OwnedBytes reply) {
+    if (reply != null && reply.array()[0] == '+') {
       synchronized (lock) {
         isAccepted = true;
         planFlush();
       }
       accepted.complete(true);
     } else if (reply != null) {
-      abandon(Bytes.string(reply).strip());
+      abandon(Bytes.string(reply.toBytes()).strip());
     }
   }
 
@@ -364,8 +373,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     if (size < needed || !memory.holdInput(size)) {
       return false;
     }
-    byte[] idle = BufferPool.reuse(size);
-    byte[] larger = idle == null ? allocate(size) : idle;
+    byte[] larger = allocate(size, true);
     if (larger == null) {
       return false;
     }
@@ -375,20 +383,22 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return true;
   }
 
-  private byte @Nullable [] allocate(int bytes) {
-    if (bytes > KEPT_MAX) {
+  private byte @Nullable [] allocate(int bytes, boolean isPooled) {
+    if (isPooled && BufferPool.reuse(bytes) instanceof byte[] idle) {
+      return idle;
+    } else if (bytes > KEPT_MAX) {
       boolean unused = reclaimer.makeRoomOnHeap(worker, bytes); // the reserve may still do
     }
-    return BufferPool.tryAllocate(bytes);
+    return isPooled ? BufferPool.tryTake(bytes) : BufferPool.tryAllocate(bytes);
   }
 
   /** Passes a reply on; false if nobody has asked, or there is no memory. */
   private boolean take(int from, int to) {
     if (input[from] == '>' && pushes instanceof Consumer<byte[]> consumer) {
       // The successor of a closed link may get the same.
-      byte[] push = isClosed || !accepted.isDone() ? null : copy(from, to);
+      OwnedBytes push = isClosed || !accepted.isDone() ? null : copy(from, to, false);
       if (push != null) {
-        consumer.accept(push);
+        consumer.accept(push.toBytes());
       }
       return push != null;
     }
@@ -400,7 +410,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       skipped++;
       return true;
     }
-    byte[] reply = next == null ? null : copy(from, to);
+    OwnedBytes reply = next == null ? null : copy(from, to, next.isPooled);
     if (next == null || reply == null) {
       return false;
     }
@@ -413,12 +423,13 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     return true;
   }
 
-  private byte @Nullable [] copy(int from, int to) {
-    byte[] copy = allocate(to - from);
-    if (copy != null) {
-      System.arraycopy(input, from, copy, 0, copy.length);
+  private @Nullable OwnedBytes copy(int from, int to, boolean isPooled) {
+    byte[] copy = allocate(to - from, isPooled);
+    if (copy == null) {
+      return null;
     }
-    return copy;
+    System.arraycopy(input, from, copy, 0, to - from);
+    return new OwnedBytes(copy, to - from, isPooled);
   }
 
   @Override

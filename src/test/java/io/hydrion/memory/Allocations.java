@@ -1,0 +1,31 @@
+package io.hydrion.memory;
+
+import com.sun.management.ThreadMXBean;
+import java.lang.management.ManagementFactory;
+import java.util.function.LongSupplier;
+import org.junit.jupiter.api.function.Executable;
+
+/** Measures how many bytes requests allocate. */
+public final class Allocations {
+  static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+  static final int ROUNDS = 12;
+
+  private Allocations() {}
+
+  public static long byOtherThreads() {
+    return THREADS.getTotalThreadAllocatedBytes() - THREADS.getCurrentThreadAllocatedBytes();
+  }
+
+  /**
+   * The least of several rounds: the first ones fill the pools, and background work adds to any.
+   */
+  public static double copies(int size, LongSupplier allocated, Executable round) throws Throwable {
+    long least = Long.MAX_VALUE;
+    for (int i = 0; i < ROUNDS; i++) {
+      long before = allocated.getAsLong();
+      round.execute();
+      least = Math.min(least, allocated.getAsLong() - before);
+    }
+    return (double) least / size;
+  }
+}
