@@ -98,7 +98,7 @@ final class Forwarder implements ClusterState.Forwarding {
     }
 
     long bytes() {
-      return (long) CALL_BYTES + commands.length();
+      return (long) CALL_BYTES + commands.array().length;
     }
   }
 

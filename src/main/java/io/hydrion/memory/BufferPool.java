@@ -54,6 +54,17 @@ public final class BufferPool {
     return array != null ? array : tryAllocate(rounded(length));
   }
 
+  /** As {@link #tryTake}, for data that waits and is counted by its length: little is wasted. */
+  public static byte @Nullable [] tryTakeTight(int length) {
+    byte[] array = reuse(length, tightMax(length));
+    return array != null ? array : tryAllocate(Heap.arrayLength(length));
+  }
+
+  /** The longest array that {@link #tryTakeTight} returns. */
+  public static long tightMax(int length) {
+    return Math.max(length + length / 8L, Heap.arrayLength(length));
+  }
+
   /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
   private static synchronized void dropSuperseded(int length) {
     Integer shorter = IDLE.lowerKey(length);

@@ -69,7 +69,8 @@ public final class RespWriter {
     RespWriter out = new RespWriter();
     long padded = bytes + 32; // each element asks for room for the longest header
     if (padded > INITIAL) {
-      byte[] array = padded > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) padded);
+      byte[] array =
+          padded > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTakeTight((int) padded);
       if (array == null) {
         throw new ReplyTooLargeException();
       }
@@ -174,13 +175,14 @@ public final class RespWriter {
   }
 
   /**
-   * Hands over what has been written, and clears the writer. A long reply is not copied.
+   * Hands over what has been written, and clears the writer. A long buffer that is nearly full is
+   * not copied.
    *
    * @return null, and nothing has changed, when the heap has no room for the copy
    */
   public @Nullable OwnedBytes tryDetach() {
-    boolean isCopied = buffer.length <= KEPT_MAX || length < buffer.length / 2;
-    byte[] array = isCopied ? BufferPool.tryTake(length) : buffer;
+    boolean isCopied = buffer.length <= KEPT_MAX || buffer.length > BufferPool.tightMax(length);
+    byte[] array = isCopied ? BufferPool.tryTakeTight(length) : buffer;
     if (array == null) {
       return null;
     } else if (isCopied) {

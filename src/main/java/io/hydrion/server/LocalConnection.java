@@ -580,6 +580,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private synchronized void takeServed(Call call) {
     if (!served.isEmpty()) {
+      long needed = (long) call.repliesLength + servedBytes;
+      if (served.size() > 1
+          && needed > call.replies.length
+          && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
+        boolean unused =
+            resize(call, (int) needed); // room has been made for this, not for doubling
+      }
       servedBytes = 0;
       call.hasChanged = true; // or may have: another thread has run the command
       for (OwnedBytes part : served) {

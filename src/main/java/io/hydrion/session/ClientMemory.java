@@ -436,7 +436,7 @@ public final class ClientMemory {
   }
 
   /** Closes a client for the memory that it holds. */
-  public void evict(Session session) {
+  public synchronized void evict(Session session) {
     if (!session.isCutOff()) {
       evict(new Holder(session, session.heldBytes.get(), 0));
     }

@@ -87,6 +87,7 @@ public final class Reclaimer implements DirectReclaim {
   private final LargeRequests largeRequests;
   private final LogThrottle crowdingWarnings;
   private final AtomicBoolean isPurgeWanted = new AtomicBoolean();
+  private final AtomicLong evictingBytes = new AtomicLong();
   private final AtomicLong defragMillis = new AtomicLong();
 
   /**
@@ -431,14 +432,12 @@ public final class Reclaimer implements DirectReclaim {
 
   /** Threads that have waited for the same cycle see the same shortage, and must not add up. */
   private boolean evictTogether(Worker worker, long bytes, IntSet sparedHashes) {
-    long goal = context.keyspace().memory() - bytes;
-    for (long left = bytes; left > 0; ) {
-      if (!eviction.evictBytes(worker, Math.min(left, LARGE_BYTES), sparedHashes)) {
-        return false;
-      }
-      left = Math.min(left - LARGE_BYTES, context.keyspace().memory() - goal);
+    long byOthers = evictingBytes.getAndAdd(bytes);
+    try {
+      return eviction.evictBytes(worker, Math.max(1, bytes - byOthers), sparedHashes);
+    } finally {
+      evictingBytes.addAndGet(-bytes);
     }
-    return true;
   }
 
   /**

@@ -384,12 +384,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private byte @Nullable [] allocate(int bytes, boolean isPooled) {
-    if (isPooled && BufferPool.reuse(bytes) instanceof byte[] idle) {
+    if (isPooled && BufferPool.reuse(bytes, BufferPool.tightMax(bytes)) instanceof byte[] idle) {
       return idle;
     } else if (bytes > KEPT_MAX) {
       boolean unused = reclaimer.makeRoomOnHeap(worker, bytes); // the reserve may still do
     }
-    return isPooled ? BufferPool.tryTake(bytes) : BufferPool.tryAllocate(bytes);
+    return isPooled ? BufferPool.tryTakeTight(bytes) : BufferPool.tryAllocate(bytes);
   }
 
   /** Passes a reply on; false if nobody has asked, or there is no memory. */
