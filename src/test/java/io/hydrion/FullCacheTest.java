@@ -107,6 +107,8 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(write(300 * MB, 4000)).isZero();
     assertThat(info("used_memory")).isGreaterThan(MAXMEMORY);
     assertThat(client.memoryDoctor()).contains("maxmemory is more than");
+    client.set("large", "x".repeat(30 << 20));
+    await().atMost(TIMEOUT).until(() -> client.memoryDoctor().contains("The heap has been full"));
     client.configSet("maxmemory", "20mb");
     await().atMost(TIMEOUT).until(() -> info("allocator_resident") < 40 * MB);
   }

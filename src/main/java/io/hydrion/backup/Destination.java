@@ -75,7 +75,14 @@ final class Destination {
   }
 
   CommandRouter newRouter(CommandRouter.Handler<NodeClient> onConnect) {
-    return new CommandRouter(deployment, map, onConnect);
+    return new CommandRouter(
+        deployment,
+        map,
+        client -> {
+          var unused =
+              client.attempt("REPLCONF", "restoring", 1); // if refused, the usual limits apply
+          onConnect.accept(client);
+        });
   }
 
   /** How many keys have been sent. */
@@ -159,6 +166,20 @@ final class Destination {
       evicted += Math.max(0, count - evictedBefore.getOrDefault(node.address(), 0L));
     }
     return evicted;
+  }
+
+  /** Names the primaries that have taken more than their maxmemory. */
+  void reportFull(CommandRouter router) throws IOException {
+    for (Member node : router.map().primaries()) {
+      NodeClient client = router.client(node);
+      long limit = client.infoNumber("memory", "maxmemory_effective");
+      if (limit > 0
+          && client.infoNumber("memory", "used_memory")
+                  - client.infoNumber("memory", "mem_not_counted_for_evict")
+              > limit) {
+        progress.say(node.address() + " is full: from now on, it evicts keys or refuses writes.");
+      }
+    }
   }
 
   /** Fails if one of the first primaries has been replaced by a replica, which may lack writes. */

@@ -184,6 +184,7 @@ public final class Restore {
         throw new TransferException(
             "the stores " + full + " are over their limits, and evict keys: say --allow-eviction");
       }
+      destination.reportFull(router);
       if (evicted > 0) {
         progress.say("The target has evicted " + evicted + " keys.");
       }

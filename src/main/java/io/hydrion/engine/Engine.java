@@ -392,9 +392,7 @@ public final class Engine implements AutoCloseable {
             context
                 .sessions()
                 .all()
-                .forEach(
-                    session ->
-                        session.decoder().setBulkLengthMax(settings.get(PROTO_MAX_BULK_LEN))),
+                .forEach(session -> session.limitBulkLength(settings.get(PROTO_MAX_BULK_LEN))),
         PROTO_MAX_BULK_LEN);
     expiry.start(cron);
     tiering.start(memoryThread);

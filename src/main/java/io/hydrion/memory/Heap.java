@@ -332,6 +332,11 @@ public final class Heap {
     return sum;
   }
 
+  /** How often G1 has stopped all threads to compact the heap. */
+  public static long fullCollections() {
+    return OldGeneration.fullCollections();
+  }
+
   /** Bytes of all objects, live or not. */
   static long usedBytes() {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();

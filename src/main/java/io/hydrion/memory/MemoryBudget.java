@@ -2,6 +2,8 @@ package io.hydrion.memory;
 
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongSupplier;
@@ -91,6 +93,7 @@ public final class MemoryBudget implements AutoCloseable {
       new AtomicReferenceArray<>(PARTS.length);
   private final AtomicLongArray sampled = new AtomicLongArray(PARTS.length);
   private final LongSupplier heldOnHeap = this::heldOnHeap;
+  private final Set<Long> restorers = ConcurrentHashMap.newKeySet();
   private volatile long maxmemory;
 
   // The sums of the parts that are not exact.
@@ -244,7 +247,25 @@ public final class MemoryBudget implements AutoCloseable {
 
   public boolean isWithinLimit() {
     return (storeBytes() + slabs.loadBytes() < slabsSafe && !slabs.isStarved())
-        || charged() <= limit();
+        || charged() <= limit() + restoreMargin();
+  }
+
+  /**
+   * Records whether a client restores a backup. The data of a full server needs a little more than
+   * the limit while it arrives in another order, beside the buffers of its sender.
+   */
+  public void setRestoring(long clientId, boolean value) {
+    if (value) {
+      restorers.add(clientId);
+    } else {
+      restorers.remove(clientId);
+    }
+  }
+
+  private long restoreMargin() {
+    return restorers.isEmpty()
+        ? 0
+        : Math.min(Math.max(2 * TRANSIENT_MIN, limit() / 32), capacity / 32);
   }
 
   /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */

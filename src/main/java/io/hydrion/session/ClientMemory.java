@@ -3,6 +3,7 @@ package io.hydrion.session;
 import static io.hydrion.config.Directives.AUTH_TIMEOUT;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
@@ -97,6 +98,7 @@ public final class ClientMemory {
   /** Until then, the heap may still have the responses of a client that has been closed. */
   private volatile long freeingUntilMillis = Long.MIN_VALUE;
 
+  private volatile long evictedAtMillis = Long.MIN_VALUE;
   private final AtomicLong evicted = new AtomicLong();
 
   /**
@@ -174,6 +176,11 @@ public final class ClientMemory {
   /** How many clients have been closed for holding too much, since the start. */
   public long evictedClients() {
     return evicted.get();
+  }
+
+  /** When the last client was closed for its memory, by the monotonic clock. */
+  public long evictedAtMillis() {
+    return evictedAtMillis;
   }
 
   public void resetCount() {
@@ -261,8 +268,18 @@ public final class ClientMemory {
     }
   }
 
+  /** Begins or ends a client's restore of a backup, during which its limits are a little higher. */
+  public void setRestoring(Session session, boolean value) {
+    session.isRestoring = value;
+    session.limitBulkLength(settings.get(PROTO_MAX_BULK_LEN));
+    budget.setRestoring(session.id(), value);
+  }
+
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
+    if (session.isRestoring) {
+      setRestoring(session, false);
+    }
     boolean unused = stopCounting(session);
     if (unsentSince.remove(session) != null || freeing.contains(session)) {
       freeingUntilMillis = clock.monotonicMillis() + SLOW_MILLIS;
@@ -463,6 +480,7 @@ public final class ClientMemory {
       freeing.remove(session); // its connection has ended meanwhile
     }
     evicted.incrementAndGet();
+    evictedAtMillis = clock.monotonicMillis();
     session.output().close(false);
   }
 }

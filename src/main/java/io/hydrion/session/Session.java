@@ -94,6 +94,10 @@ public final class Session implements LogTags.Source {
   private volatile boolean noEvict;
   private volatile boolean noTouch;
   private volatile boolean importSource;
+
+  /** See {@link ClientMemory#setRestoring}. */
+  volatile boolean isRestoring;
+
   private volatile boolean monitor;
   private volatile Peer peer = Peer.CLIENT;
   private volatile @Nullable CommandSpec lastCommand;
@@ -405,6 +409,11 @@ public final class Session implements LogTags.Source {
 
   public void setNoEvict(boolean value) {
     noEvict = value;
+  }
+
+  /** Applies proto-max-bulk-len. A payload for RESTORE is longer than its value. */
+  public void limitBulkLength(long bytes) {
+    decoder.setBulkLengthMax(isRestoring ? Integer.MAX_VALUE : bytes);
   }
 
   /** Whether the client copies keys from another server (CLIENT IMPORT-SOURCE). */

@@ -3,6 +3,7 @@ package io.hydrion.backup;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cli.BackupTool;
@@ -446,6 +447,41 @@ class BackupTest extends Deployments {
     call(target, "FLUSHALL");
     assertSucceeds(restore(target.port(), "--allow-eviction"));
     assertThat(output()).contains("The target has evicted");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"noeviction", "allkeys-lru"})
+  void fullServer_comesBackWithTheSameMaxmemory(String policy) throws Exception {
+    Hydrion source = server("maxmemory", "4mb", "maxmemory-policy", "allkeys-lru");
+    for (int i = 0; i < 5000; i++) {
+      source.client().set("key" + i, "x".repeat(1000));
+    }
+    call(source, "CONFIG SET maxmemory 0");
+    call(source, "SETRANGE last 200000 x"); // the last write may go beyond the limit
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("maxmemory", "4mb", "maxmemory-policy", policy);
+    assertSucceeds(restore(target.port()));
+    assertThat(output()).contains("is full");
+    long keys = Long.parseLong(call(source, "DBSIZE"));
+    assertThat(output()).contains("Restored " + keys + " keys");
+    if (policy.equals("noeviction")) {
+      assertThat(call(target, "DBSIZE")).asLong().isEqualTo(keys);
+      await().untilAsserted(() -> assertThat(direct(target.port(), "SET k v")).contains("OOM"));
+    } else { // the margin ends with the tool's connection
+      await()
+          .untilAsserted(
+              () -> assertThat(call(target, "DBSIZE")).asLong().isBetween(keys * 9 / 10, keys - 1));
+    }
+  }
+
+  @Test
+  void longestString_comesBack_althoughItsPayloadIsLonger() throws Exception {
+    Hydrion source = server("rdbcompression", "no");
+    call(source, "SETRANGE k 1048575 x");
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("proto-max-bulk-len", "1mb");
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "STRLEN k")).isEqualTo("1048576");
   }
 
   @Test

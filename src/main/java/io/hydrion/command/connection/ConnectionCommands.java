@@ -310,6 +310,7 @@ public final class ConnectionCommands {
     session.setNoEvict(false);
     session.setNoTouch(false);
     session.setImportSource(false);
+    request.worker().context().clientMemory().setRestoring(session, false);
     session.cluster().setReadsFromReplicas(false);
     session.cluster().setAcks(ClusterState.Acks.DEFAULT);
     session.setAsking(false);

@@ -32,6 +32,8 @@ public final class MemoryReport {
   /** What the JVM itself may take without being worth a remark. */
   private static final long PROCESS_BYTES = 384 << 20;
 
+  private static final long RECENT_MILLIS = 300_000;
+
   private MemoryReport() {}
 
   static void stats(InfoSources sources, IntPredicate isVisible, RespWriter out) {
@@ -157,6 +159,7 @@ public final class MemoryReport {
                   + " large commands.",
               "CLIENT LIST shows which."));
     }
+    addRecentTrouble(sources, findings);
     long limit = sources.context().budget().limit();
     long maxmemory = sources.context().settings().get(MAXMEMORY);
     if (Long.compareUnsigned(maxmemory, limit) > 0) {
@@ -198,6 +201,25 @@ public final class MemoryReport {
               "Delete keys, raise maxmemory, or set a maxmemory-policy that evicts."));
     }
     return findings;
+  }
+
+  private static void addRecentTrouble(InfoSources sources, List<HealthWarning> findings) {
+    long since = sources.context().clock().monotonicMillis() - RECENT_MILLIS;
+    if (sources.context().clientMemory().evictedAtMillis() > since) {
+      findings.add(
+          warning(
+              "clients-evicted",
+              "Clients have been closed for their memory in the last five minutes.",
+              "The log names them."));
+    }
+    if (sources.reclaimer().heapFullAtMillis() > since) {
+      findings.add(
+          warning(
+              "heap-full",
+              "The heap has been full in the last five minutes, which costs keys, requests or"
+                  + " pauses.",
+              "Lower maxmemory, or add memory."));
+    }
   }
 
   static String allocator(InfoSources sources) {

@@ -162,6 +162,13 @@ public final class ReplicationCommands {
         && configureNode(request)) {
       out.ok();
       return;
+    } else if (request.argc() == 3
+        && request.is(1, "restoring")
+        && !request.session().isHttp
+        && request.session().peer() == Session.Peer.CLIENT) {
+      context.clientMemory().setRestoring(request.session(), request.integer(2) != 0);
+      out.ok();
+      return;
     }
     for (int i = 1; i < request.argc(); i += 2) {
       if (request.is(i, "ack")) {

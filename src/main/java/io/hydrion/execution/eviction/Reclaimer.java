@@ -98,6 +98,7 @@ public final class Reclaimer implements DirectReclaim {
   /** Whether a large request has been refused, or has cost keys, since the last warning. */
   private volatile boolean wasShort;
 
+  private volatile long heapFullAtMillis = Long.MIN_VALUE;
   private volatile Defragmenter.Counts countsAtReset;
 
   /** The fewest unused bytes in the slabs since the replaying thread has compacted them. */
@@ -106,6 +107,7 @@ public final class Reclaimer implements DirectReclaim {
   // These belong to the timers' thread.
   private long ticks;
   private long nextWarningTick;
+  private long fullCollections;
   private long hitsWhenIdle;
   private boolean isContinuing;
   private boolean isPurging;
@@ -178,6 +180,14 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   private void warnIfHeapIsTheLimit() {
+    // Those of an embedded server are its host's, and a heap dump causes one in any heap.
+    long collections = HeapTrimmer.isRunning() ? Heap.fullCollections() : 0;
+    boolean wasCompacted =
+        collections != fullCollections && Heap.spareBytes() < Heap.capacity() / 2;
+    fullCollections = collections;
+    if (wasShort || slabs.isStarved() || wasCompacted) {
+      heapFullAtMillis = context.clock().monotonicMillis();
+    }
     boolean isFull =
         wasShort
             || slabs.isStarved()
@@ -592,6 +602,11 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   // ---- statistics
+
+  /** When the heap last had no room, or had to be compacted, by the monotonic clock. */
+  public long heapFullAtMillis() {
+    return heapFullAtMillis;
+  }
 
   public boolean isDefragmenting() {
     return defragSince != 0;

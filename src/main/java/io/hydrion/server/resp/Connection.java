@@ -161,7 +161,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     outputGuard =
         new OutputBufferLimiter(
             session, backend.context().sessions(), backend.settings(), backend.context().clock());
-    session.decoder().setBulkLengthMax(backend.settings().get(PROTO_MAX_BULK_LEN));
+    session.limitBulkLength(backend.settings().get(PROTO_MAX_BULK_LEN));
     if (backend.settings().get(CLUSTER_ENABLED)) {
       int proxyPort = backend.settings().get(CLUSTER_PROXY_PORT);
       session.cluster().setDirect(proxyPort == 0 || !addresses.local().endsWith(":" + proxyPort));

@@ -42,6 +42,15 @@ class WarningsTest extends StoreServers {
   }
 
   @Test
+  void evictedClient_isRemembered() {
+    Hydrion server = start("server");
+    run(server.client(), "CLIENT NO-EVICT ON");
+    run(server.newClient(), "WATCH " + "k".repeat(300_000));
+    run(server.client(), "CONFIG SET maxmemory-clients 200kb");
+    awaitWarnings(server.client(), "warning clients-evicted");
+  }
+
+  @Test
   void fullStore_isNamedOnlyToItsUsers() {
     Hydrion server = start("server");
     run(server.client(), "STORE.CREATE secret POLICY noeviction");
