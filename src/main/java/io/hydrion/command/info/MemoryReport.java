@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
@@ -162,6 +163,9 @@ public final class MemoryReport {
     addRecentTrouble(sources, findings);
     long limit = sources.context().budget().limit();
     long maxmemory = sources.context().settings().get(MAXMEMORY);
+    boolean ignoresLimit =
+        maxmemory == limit && (sources.context().flags().restrictions() & ServerFlags.REPLICA) != 0;
+    boolean admitsWrites = ignoresLimit || sources.eviction().admitsWrites(0);
     if (Long.compareUnsigned(maxmemory, limit) > 0) {
       findings.add(
           warning(
@@ -173,7 +177,7 @@ public final class MemoryReport {
     } else if ((maxmemory == 0
             || sources.context().settings().get(MAXMEMORY_POLICY) == MaxmemoryPolicy.NOEVICTION)
         && memory.used() > limit / 5 * 4
-        && sources.eviction().admitsWrites(0)) {
+        && admitsWrites) {
       findings.add(
           warning(
               "memory-near-limit",
@@ -193,7 +197,7 @@ public final class MemoryReport {
                 "Reduce that part, or raise maxmemory."));
       }
     }
-    if (!sources.eviction().admitsWrites(0)) {
+    if (!admitsWrites) {
       findings.add(
           critical(
               "memory-full",

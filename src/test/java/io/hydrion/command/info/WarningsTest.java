@@ -42,6 +42,14 @@ class WarningsTest extends StoreServers {
   }
 
   @Test
+  void replicaBeyondMaxmemory_refusesNothingYet() {
+    Hydrion primary = start("primary");
+    run(primary.client(), "DEBUG POPULATE 8500 k 1000");
+    Hydrion replica = start("replica", "maxmemory 6mb", "replicaof 127.0.0.1 " + primary.port());
+    awaitWarnings(replica.client(), "warning memory-near-limit");
+  }
+
+  @Test
   void evictedClient_isRemembered() {
     Hydrion server = start("server");
     run(server.client(), "CLIENT NO-EVICT ON");
