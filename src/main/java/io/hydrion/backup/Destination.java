@@ -171,12 +171,10 @@ final class Destination {
   /** Names the primaries that have taken more than their maxmemory. */
   void reportFull(CommandRouter router) throws IOException {
     for (Member node : router.map().primaries()) {
-      NodeClient client = router.client(node);
-      long limit = client.infoNumber("memory", "maxmemory_effective");
-      if (limit > 0
-          && client.infoNumber("memory", "used_memory")
-                  - client.infoNumber("memory", "mem_not_counted_for_evict")
-              > limit) {
+      Map<String, String> memory = router.client(node).fields("INFO", "memory");
+      long limit = NodeClient.number(memory, "maxmemory_effective");
+      long used = NodeClient.number(memory, "used_memory");
+      if (limit > 0 && used - NodeClient.number(memory, "mem_not_counted_for_evict") > limit) {
         progress.say(node.address() + " is full: from now on, it evicts keys or refuses writes.");
       }
     }

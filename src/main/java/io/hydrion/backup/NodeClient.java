@@ -156,7 +156,12 @@ final class NodeClient implements Closeable {
   }
 
   long infoNumber(String section, String name) throws IOException {
-    return Long.parseLong(fields("INFO", section).getOrDefault(name, "0"));
+    return number(fields("INFO", section), name);
+  }
+
+  /** One of {@link #fields}; 0 if it is missing. */
+  static long number(Map<String, String> fields, String name) {
+    return Long.parseLong(fields.getOrDefault(name, "0"));
   }
 
   /** The number of keys in each database that has any. */

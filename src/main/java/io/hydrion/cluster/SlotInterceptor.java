@@ -99,7 +99,7 @@ final class SlotInterceptor implements CommandInterceptor {
    */
   @Override
   public void replied(Request request, RespWriter out, int from) {
-    if (!request.isNested() && mayMissKeys(request, cluster.view())) {
+    if (mayReplaceReply(request) && mayMissKeys(request, cluster.view())) {
       out.truncate(from);
       out.error(SLOTS_MOVING);
     } else if (out.length() > from

@@ -167,6 +167,7 @@ public final class Reclaimer implements DirectReclaim {
     if (context.keyspace().stores().all().stream().anyMatch(NamedStore::isFull)) {
       eviction.shrinkSoon();
     }
+    recordFullHeap();
     warnIfHeapIsTheLimit();
     warnIfKeysAreCrowdedOut();
     boolean purges = isPurgeWanted.getAndSet(false);
@@ -179,7 +180,7 @@ public final class Reclaimer implements DirectReclaim {
     }
   }
 
-  private void warnIfHeapIsTheLimit() {
+  private void recordFullHeap() {
     // Those of an embedded server are its host's, and a heap dump causes one in any heap.
     long collections = HeapTrimmer.isRunning() ? Heap.fullCollections() : 0;
     boolean wasCompacted =
@@ -188,6 +189,9 @@ public final class Reclaimer implements DirectReclaim {
     if (wasShort || slabs.isStarved() || wasCompacted) {
       heapFullAtMillis = context.clock().monotonicMillis();
     }
+  }
+
+  private void warnIfHeapIsTheLimit() {
     boolean isFull =
         wasShort
             || slabs.isStarved()

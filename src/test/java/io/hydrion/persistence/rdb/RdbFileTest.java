@@ -711,12 +711,15 @@ class RdbFileTest {
               type == 24 ? int64(1) : "",
               HexFormat.of().parseHex(length),
               "abcdef");
-      Disk.Input input = MemoryFile.input(file, 3, Long.MAX_VALUE);
-      RdbFileReader reader = new RdbFileReader(input, false);
-      RdbFileSink content = type == 0 ? new RdbStore() : new RdbContent();
-      long before = THREADS.getCurrentThreadAllocatedBytes();
-      assertThatThrownBy(() -> reader.read(content)).isInstanceOf(RdbFormatException.class);
-      assertThat(THREADS.getCurrentThreadAllocatedBytes() - before).isLessThan(1_000_000);
+      List<RdbFileSink> sinks =
+          type == 0 ? List.of(new RdbContent(), new RdbStore()) : List.of(new RdbContent());
+      for (RdbFileSink content : sinks) {
+        Disk.Input input = MemoryFile.input(file, 3, Long.MAX_VALUE);
+        RdbFileReader reader = new RdbFileReader(input, false);
+        long before = THREADS.getCurrentThreadAllocatedBytes();
+        assertThatThrownBy(() -> reader.read(content)).isInstanceOf(RdbFormatException.class);
+        assertThat(THREADS.getCurrentThreadAllocatedBytes() - before).isLessThan(1_000_000);
+      }
     }
   }
 }
