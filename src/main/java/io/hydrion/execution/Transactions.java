@@ -188,8 +188,21 @@ public final class Transactions {
       }
     } finally {
       discard(session);
-      transaction.commands().forEach(command -> BufferPool.release(command.bytes()));
+      release(transaction);
     }
+  }
+
+  /** As {@link #discard}, once the commands have been copied for another node. */
+  static void discardForwarded(ServerContext context, Session session) {
+    Transaction transaction = session.transaction();
+    discard(context, session);
+    if (transaction != null) {
+      release(transaction);
+    }
+  }
+
+  private static void release(Transaction transaction) {
+    transaction.commands().forEach(command -> BufferPool.release(command.bytes()));
   }
 
   private static String reason(Denial denial) {
