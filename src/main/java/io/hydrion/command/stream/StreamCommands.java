@@ -153,7 +153,7 @@ public final class StreamCommands {
       request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
       stream.rehome();
     }
-    if (request.isLogged() && (options.isApproximate() || !options.hasId || id.isOpen)) {
+    if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
       options.name(request, stream, at);
     }
     request.db().ready(entry);
@@ -308,7 +308,7 @@ public final class StreamCommands {
     if (deleted > 0) {
       stream.rehome();
       request.db().changedValue(entry, deleted);
-      if (request.isLogged() && options.isApproximate()) {
+      if (request.isLogged() && options.dependsOnLayout()) {
         options.name(request, stream, request.argc());
       }
     }

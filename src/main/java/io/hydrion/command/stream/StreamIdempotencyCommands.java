@@ -83,8 +83,8 @@ public final class StreamIdempotencyCommands {
 
   /**
    * Whether the producer has already added an entry with this idempotent ID; then the entry's ID is
-   * replied. During replay, idempotent IDs expire by the time in the entry's ID, so that it is new
-   * again.
+   * replied. During replay, the logged ID decides, since the clock differs: a duplicate has an old
+   * one.
    */
   static boolean isKnown(
       Request request, RespWriter out, StreamValue stream, TrimOptions options, byte[] mark) {
@@ -94,15 +94,21 @@ public final class StreamIdempotencyCommands {
     }
     int at = request.offset(options.producer);
     int length = request.length(options.producer);
-    long now = request.isReplaying() ? options.id.ms : request.now();
-    producers.expire(request.bytes(), at, length, now - producers.duration() * 1000L);
-    int found = producers.find(request.bytes(), at, length, mark, 0, mark.length);
-    if (found == 0) {
-      return false;
+    producers.expire(request.bytes(), at, length, request.now() - producers.duration() * 1000L);
+    if (request.isReplaying() && options.hasId) {
+      if (stream.compareLast(options.id.ms, options.id.seq) < 0) {
+        producers.forget(request.bytes(), at, length, mark);
+        return false;
+      }
+    } else {
+      int found = producers.find(request.bytes(), at, length, mark, 0, mark.length);
+      if (found == 0) {
+        return false;
+      }
+      options.id.ms = producers.ms(found);
+      options.id.seq = producers.seq(found);
     }
     producers.countDuplicate();
-    options.id.ms = producers.ms(found);
-    options.id.seq = producers.seq(found);
     out.bulkPair(options.id.ms, options.id.seq);
     return true;
   }

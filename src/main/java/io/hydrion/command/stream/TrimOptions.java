@@ -52,6 +52,11 @@ final class TrimOptions {
   private long length;
   private final StreamId lowest = new StreamId();
 
+  /** The last entry that a selective trim looked at. */
+  private final StreamId lastChecked = new StreamId();
+
+  private boolean hasSkippedEntries;
+
   /** Parses the options of XADD after the key; returns the position of the ID. */
   int parseAdd(Request request) {
     int i = 2;
@@ -192,8 +197,13 @@ final class TrimOptions {
   }
 
   /** Whether the result of trimming depends on the stream's memory layout. */
-  boolean isApproximate() {
-    return isApproximate;
+  boolean dependsOnLayout() {
+    return isApproximate || endsWithBlock();
+  }
+
+  /** As in Redis, MAXLEN does not make up for skipped entries beyond its last block. */
+  private boolean endsWithBlock() {
+    return hasSkippedEntries && strategy == Strategy.LENGTH;
   }
 
   /**
@@ -210,7 +220,9 @@ final class TrimOptions {
     Effects effect = request.effect(request.argc() - 2 * limits).name(request).argument(request, 1);
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
-      if (isApproximate && end == i + 3 && !request.is(i, "idmp")) {
+      if (endsWithBlock() && request.is(i, "maxlen")) {
+        nameCheckedRange(effect, end == i + 3);
+      } else if (isApproximate && end == i + 3 && !request.is(i, "idmp")) {
         effect.argument(request, i).word("=");
         if (isSelective()) {
           effect.argument(request, end - 1);
@@ -223,6 +235,19 @@ final class TrimOptions {
     }
     if (idAt < request.argc()) {
       effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
+    }
+  }
+
+  private void nameCheckedRange(Effects effect, boolean hasOperator) {
+    boolean isAll = !lastChecked.increment();
+    effect.word(isAll ? "MAXLEN" : "MINID");
+    if (hasOperator) {
+      effect.word("=");
+    }
+    if (isAll) {
+      effect.number(0);
+    } else {
+      effect.id(lastChecked.ms, lastChecked.seq);
     }
   }
 
@@ -264,7 +289,13 @@ final class TrimOptions {
           length,
           lowest.ms,
           lowest.seq,
-          (ms, seq) -> policy.allow(stream, ms, seq));
+          (ms, seq) -> {
+            boolean isAllowed = policy.allow(stream, ms, seq);
+            hasSkippedEntries |= !isAllowed;
+            lastChecked.ms = ms;
+            lastChecked.seq = seq;
+            return isAllowed;
+          });
     }
     return switch (strategy) {
       case NONE -> 0;

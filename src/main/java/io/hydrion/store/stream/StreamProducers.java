@@ -246,6 +246,13 @@ public final class StreamProducers {
     }
   }
 
+  /** Forgets an ID of a producer, if it is known, along with the older ones. */
+  public void forget(byte[] of, int ofAt, int ofLen, byte[] id) {
+    while (find(of, ofAt, ofLen, id, 0, id.length) != 0) {
+      removeOldest(producer(of, ofAt, ofLen));
+    }
+  }
+
   /** Forgets all ids; the counts stay. */
   public void clear() {
     for (int i = producerCount() - 1; i >= 0; i--) {

@@ -186,6 +186,71 @@ public class ReplayedLogTest {
     }
   }
 
+  /** Such a trim ends with a block, and a snapshot packs the entries into other blocks. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "XTRIM x MAXLEN 3 ACKED",
+        "XTRIM x MAXLEN ~ 4 LIMIT 9 ACKED",
+        "XADD x ACKED MAXLEN 4 9-0 f v",
+        "XADD x ACKED MAXLEN = 5 * f v",
+        "XADD x IDMP maxlen minid ACKED MAXLEN 6 * f v"
+      })
+  void trimThatSkipsPendingEntries_deletesTheSameAfterARewrite(String trim) throws Exception {
+    prepare(trim);
+    for (int pending = 2; pending <= 5; pending++) {
+      TreeMap<String, String> before;
+      try (Hydrion server = start(clock)) {
+        HydrionClient client = server.newClient();
+        run(client, "DEL", "x");
+        for (int i = 1; i <= 7; i++) {
+          run(client, "XADD", "x", i + "-0", "f", "v");
+        }
+        run(client, "XDEL", "x", "1-0");
+        run(client, "XGROUP", "CREATE", "x", "g", "$");
+        for (int i = 2; i <= pending; i++) {
+          run(client, "XCLAIM", "x", "g", "c", "0", i + "-0", "FORCE");
+        }
+        rewrite(server);
+        await().until(() -> KeptServers.info(client, "aof_rewrite_in_progress").equals("0"));
+        run(client, trim.split(" "));
+        before = keys(server.port());
+      }
+      try (Hydrion server = start(clock)) {
+        assertSame("pending up to " + pending, keys(server.port()), before);
+      }
+    }
+  }
+
+  @Test
+  void idempotentIds_surviveEntriesFromTheFuture_andExpireAsBefore() throws Exception {
+    prepare("idempotent");
+    TreeMap<String, String> before;
+    String[] add = "XADD x IDMP p a * f v".split(" ");
+    String id;
+    try (Hydrion server = start(clock)) {
+      HydrionClient client = server.newClient();
+      String expired = run(client, add);
+      assertThat(run(client, add)).isEqualTo(expired);
+      clock.advanceMillis(200_000);
+      id = run(client, add);
+      assertThat(id).isNotEqualTo(expired);
+      run(client, "XADD x 4000000000000-0 f v".split(" "));
+      run(client, "XADD x IDMP p b * f v".split(" "));
+      assertThat(run(client, add)).isEqualTo(id);
+      before = keys(server.port());
+    }
+    ManualClock behind = new ManualClock();
+    for (Clock each : List.of(behind, clock)) {
+      try (Hydrion server = start(each)) {
+        assertSame("replayed", keys(server.port()), before);
+      }
+    }
+    try (Hydrion server = start(clock)) {
+      assertThat(run(server.newClient(), add)).isEqualTo(id);
+    }
+  }
+
   @Test
   void redis_hasTheSameKeys() throws Exception {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed: nothing to compare with");
