@@ -82,15 +82,9 @@ final class Forwarder implements ClusterState.Forwarding {
       OwnedBytes commands,
       int count,
       Consumer<OwnedBytes> then) {
-    /** One long command, with arrays that are not reused. */
-    Call(ForwardedClient caller, int slot, byte[] command, Consumer<byte[]> then) {
-      this(
-          caller,
-          Kind.LONG,
-          slot,
-          OwnedBytes.wrap(command),
-          1,
-          reply -> then.accept(reply.toBytes()));
+    /** One long command. */
+    Call(ForwardedClient caller, int slot, OwnedBytes command, Consumer<OwnedBytes> then) {
+      this(caller, Kind.LONG, slot, command, 1, then);
     }
 
     Call by(ForwardedClient other) {

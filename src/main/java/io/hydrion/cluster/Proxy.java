@@ -198,9 +198,7 @@ final class Proxy {
       delivery(request, true).accept(OwnedBytes.wrap(DOWN)); // or it would be done in part
     } else {
       track(request);
-      Consumer<OwnedBytes> delivery = delivery(request, true);
-      ScatterGather.run(
-          forwarder, cluster.view(), request, reply -> delivery.accept(OwnedBytes.wrap(reply)));
+      ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
     }
     return true;
   }
@@ -421,15 +419,20 @@ final class Proxy {
         || !(peer == Session.Peer.CLIENT || (peer == Session.Peer.NODE && request.isNested()))) {
       return;
     }
-    RespWriter command = new RespWriter();
-    request.writeTo(command);
-    byte[] bytes = command.toBytes();
+    OwnedBytes bytes = RespWriter.pooled(request.respLength(), request::writeTo);
+    Consumer<@Nullable OwnedBytes> then =
+        reply -> {
+          if (reply != null) { // a link that has failed may still be reading them
+            bytes.release();
+          }
+        };
     ForwardedClient caller = ForwardedClient.of(request.session());
     TopologyView view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        current.forMessages(node.info()).send(caller, 0, bytes, 1, reply -> {});
+        current.forMessages(node.info()).send(caller, 0, bytes.retain(), 1, then);
       }
     }
+    bytes.release();
   }
 }

@@ -1,7 +1,5 @@
 package io.hydrion.cluster;
 
-import static io.hydrion.cluster.Forwarder.NO_MEMORY;
-
 import io.hydrion.cluster.Forwarder.Call;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
@@ -10,6 +8,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
@@ -35,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class ScatterGather {
   /** Merges the partial replies, given the number of the part that each key is in. */
   private interface Merge {
-    byte[] merge(List<byte[]> replies, int[] partOfKey);
+    OwnedBytes merge(List<OwnedBytes> replies, int[] partOfKey);
   }
 
   /** Commands whose keys may be in any slots. */
@@ -84,8 +83,10 @@ final class ScatterGather {
   /** What the command for one slot takes on its way, besides its words. */
   private static final int PART_BYTES = 1024;
 
-  /** Words are written to an array that grows, and then copied. */
-  private static final int WORD_COPIES = 3;
+  /** The most that a header and a line end add to a word. */
+  private static final int FRAMING_MAX = 16;
+
+  private static final OwnedBytes NO_MEMORY = OwnedBytes.wrap(Forwarder.NO_MEMORY);
 
   /*
    * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
@@ -136,7 +137,8 @@ final class ScatterGather {
   }
 
   /** Runs a command while its client waits. */
-  static void run(Forwarder forwarder, TopologyView view, Request request, Consumer<byte[]> then) {
+  static void run(
+      Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     try {
       send(forwarder, view, request, then);
     } catch (ReplyTooLargeException | StoreFullException e) {
@@ -146,7 +148,7 @@ final class ScatterGather {
 
   /** Sends nothing before all parts have found room on the heap. */
   private static void send(
-      Forwarder forwarder, TopologyView view, Request request, Consumer<byte[]> then) {
+      Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     Topology topology = view.topology();
     ForwardedClient caller = ForwardedClient.of(request.session());
     String name = request.command().fullName();
@@ -160,8 +162,13 @@ final class ScatterGather {
       List<Node> nodes = CODE.containsKey(name) ? runningCode(view, request) : primaries(topology);
       Gathering gathering = new Gathering(forwarder, nodes.size(), new int[0], byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
+        Consumer<OwnedBytes> part = gathering.part(i);
         forwarder.ask(
-            caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
+            caller,
+            nodes.get(i).info(),
+            WAITS.contains(name),
+            command,
+            reply -> part.accept(OwnedBytes.wrap(reply)));
       }
     } else if (byKey != null) {
       int step = request.command().keyStep();
@@ -183,7 +190,8 @@ final class ScatterGather {
     final int number;
     final int slot;
     int words = 1;
-    byte[] command = Bytes.EMPTY;
+    long bytes;
+    OwnedBytes command = OwnedBytes.wrap(Bytes.EMPTY);
 
     Part(int number, int slot) {
       this.number = number;
@@ -203,22 +211,28 @@ final class ScatterGather {
       Part part =
           bySlot.computeIfAbsent(
               request.slot(1 + key * step), slot -> new Part(bySlot.size(), slot));
-      part.words += Math.min(step, end - 1 - key * step);
       partOfKey[key] = part.number;
     }
-    long partBytes = PART_BYTES;
-    for (int i = end; i < request.argc(); i++) {
-      partBytes += (long) WORD_COPIES * request.length(i);
+    List<Part> parts = List.copyOf(bySlot.values());
+    for (int i = 1; i < end; i++) {
+      Part part = parts.get(partOfKey[(i - 1) / step]);
+      part.words++;
+      part.bytes += (long) FRAMING_MAX + request.length(i);
     }
-    long bytes = (long) WORD_COPIES * request.byteCount() + partBytes * bySlot.size();
+    long commonBytes = 2L * FRAMING_MAX + request.length(0);
+    for (int i = end; i < request.argc(); i++) {
+      commonBytes += (long) FRAMING_MAX + request.length(i);
+    }
+    long bytes =
+        parts.stream().mapToLong(part -> part.bytes).sum()
+            + (PART_BYTES + commonBytes) * parts.size();
     if (bytes > SlabAllocator.SMALL_MAX
         && !Heap.hasReserveFor(bytes)) { // nobody checks short parts
       throw new StoreFullException(bytes);
     }
-    List<Part> parts = List.copyOf(bySlot.values());
     List<RespWriter> commands = new ArrayList<>();
     for (Part part : parts) {
-      RespWriter out = new RespWriter();
+      RespWriter out = RespWriter.pooled(commonBytes + part.bytes);
       out.array(part.words + request.argc() - end);
       out.bulk(request.bytes(), request.offset(0), request.length(0));
       commands.add(out);
@@ -233,7 +247,7 @@ final class ScatterGather {
         command.bulk(request.bytes(), request.offset(i), request.length(i));
       }
     }
-    parts.forEach(part -> part.command = commands.get(part.number).toBytes());
+    parts.forEach(part -> part.command = commands.get(part.number).finish());
     return parts;
   }
 
@@ -272,7 +286,7 @@ final class ScatterGather {
   // ---- SCAN
 
   private static void scan(
-      Forwarder forwarder, Topology topology, Request request, Consumer<byte[]> then) {
+      Forwarder forwarder, Topology topology, Request request, Consumer<OwnedBytes> then) {
     long cursor = request.isLong(1) ? request.longAt(1) : 0;
     int slot = slotOf(cursor);
     int end = endOfRange(topology, slot);
@@ -287,9 +301,9 @@ final class ScatterGather {
         command(
             request,
             i -> i == 1 && request.isLong(1) ? Bytes.of(Long.toString(own)) : request.copy(i));
-    Consumer<byte[]> answer =
+    Consumer<OwnedBytes> answer =
         reply -> {
-          if (reply[0] == '-') {
+          if (reply.array()[0] == '-') {
             then.accept(reply);
           } else if (forwarder.newest().epoch() != topology.epoch()) { // the range may have changed
             then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, 0, List.of()));
@@ -298,7 +312,9 @@ final class ScatterGather {
           }
         };
     forwarder.send(
-        new Call(ForwardedClient.of(request.session()), slot, command, answer), topology, false);
+        new Call(ForwardedClient.of(request.session()), slot, OwnedBytes.wrap(command), answer),
+        topology,
+        false);
   }
 
   /** Whether a command continues a SCAN that has gone over several nodes. */
@@ -322,18 +338,18 @@ final class ScatterGather {
   }
 
   /** A node's reply, with the cluster-wide cursor, and only with the keys before a slot. */
-  private static byte[] continued(byte[] reply, long mark, int endSlot) {
+  private static OwnedBytes continued(OwnedBytes reply, long mark, int endSlot) {
     int digits = afterLine(reply, afterLine(reply, 0));
     int list = afterLine(reply, digits);
-    long next = Bytes.parseLong(reply, digits, list - 2 - digits);
+    long next = Bytes.parseLong(reply.array(), digits, list - 2 - digits);
     int first = afterLine(reply, list);
     int end = first;
     int count = 0;
-    for (int at = first, after; at < reply.length; at = after) {
+    for (int at = first, after; at < reply.length(); at = after) {
       int name = afterLine(reply, at);
-      after = Replies.end(reply, at, reply.length);
-      if (Slots.of(reply, name, after - 2 - name) < endSlot) {
-        System.arraycopy(reply, at, reply, end, after - at);
+      after = Replies.end(reply.array(), at, reply.length());
+      if (Slots.of(reply.array(), name, after - 2 - name) < endSlot) {
+        System.arraycopy(reply.array(), at, reply.array(), end, after - at);
         end += after - at;
         count++;
       }
@@ -342,36 +358,41 @@ final class ScatterGather {
     return page(cursor, count, List.of(new Range(reply, first, end)));
   }
 
-  private static byte[] page(long cursor, int count, List<Range> keys) {
+  private static OwnedBytes page(long cursor, int count, List<Range> keys) {
     String digits = Long.toString(cursor);
     return join("*2\r\n$" + digits.length() + "\r\n" + digits + "\r\n*" + count, keys);
   }
 
   // ---- merging
 
-  private static int afterLine(byte[] reply, int from) {
-    return Bytes.indexOf(reply, from, reply.length, '\n') + 1;
+  private static int afterLine(OwnedBytes reply, int from) {
+    return Bytes.indexOf(reply.array(), from, reply.length(), '\n') + 1;
   }
 
-  private static long number(byte[] reply) {
-    return Bytes.parseLong(reply, 1, afterLine(reply, 0) - 3);
+  private static long number(OwnedBytes reply) {
+    return Bytes.parseLong(reply.array(), 1, afterLine(reply, 0) - 3);
   }
 
-  private static byte[] first(List<byte[]> replies, int[] partOfKey) {
+  private static OwnedBytes first(List<OwnedBytes> replies, int[] partOfKey) {
     return replies.getFirst();
   }
 
   /** One of the random keys; they also make the choice random. */
-  private static byte[] any(List<byte[]> replies, int[] partOfKey) {
-    List<byte[]> found = replies.stream().filter(r -> r[0] == '$' && r[1] != '-').toList();
+  private static OwnedBytes any(List<OwnedBytes> replies, int[] partOfKey) {
+    List<OwnedBytes> found =
+        replies.stream().filter(r -> r.array()[0] == '$' && r.array()[1] != '-').toList();
     return found.isEmpty()
         ? replies.getFirst()
-        : found.get(Math.floorMod(Arrays.deepHashCode(found.toArray()), found.size()));
+        : found.get(
+            Math.floorMod(
+                Arrays.deepHashCode(found.stream().map(OwnedBytes::toBytes).toArray()),
+                found.size()));
   }
 
   /** The smallest integer; for arrays of integers, the smallest one at each position. */
-  private static byte[] least(List<byte[]> replies, int[] partOfKey) {
-    List<String[]> lines = replies.stream().map(r -> Bytes.string(r).split("\r\n")).toList();
+  private static OwnedBytes least(List<OwnedBytes> replies, int[] partOfKey) {
+    List<String[]> lines =
+        replies.stream().map(r -> Bytes.string(r.toBytes()).split("\r\n")).toList();
     StringBuilder out = new StringBuilder();
     for (int i = 0; i < lines.getFirst().length; i++) {
       long least = Long.MAX_VALUE;
@@ -380,39 +401,39 @@ final class ScatterGather {
       }
       out.append(lines.getFirst()[i].charAt(0)).append(least).append("\r\n");
     }
-    return Bytes.of(out.toString());
+    return OwnedBytes.wrap(Bytes.of(out.toString()));
   }
 
-  private static byte[] sum(List<byte[]> replies, int[] partOfKey) {
+  private static OwnedBytes sum(List<OwnedBytes> replies, int[] partOfKey) {
     RespWriter out = new RespWriter();
     out.integer(replies.stream().mapToLong(ScatterGather::number).sum());
-    return out.toBytes();
+    return out.finish();
   }
 
-  private static byte[] all(List<byte[]> replies, int[] partOfKey) {
+  private static OwnedBytes all(List<OwnedBytes> replies, int[] partOfKey) {
     long count = replies.stream().mapToLong(ScatterGather::number).sum();
     return join(
         "*" + count,
         replies.stream()
-            .map(reply -> new Range(reply, afterLine(reply, 0), reply.length))
+            .map(reply -> new Range(reply, afterLine(reply, 0), reply.length()))
             .toList());
   }
 
   /** Elements in the order of their keys. */
-  private static byte[] inPlace(List<byte[]> replies, int[] partOfKey) {
+  private static OwnedBytes inPlace(List<OwnedBytes> replies, int[] partOfKey) {
     int[] next = replies.stream().mapToInt(reply -> afterLine(reply, 0)).toArray();
     byte[] head = Bytes.of("*" + partOfKey.length + "\r\n");
-    byte[] all =
+    OwnedBytes all =
         allocate(
-            head, replies.stream().mapToLong(reply -> reply.length - afterLine(reply, 0)).sum());
+            head, replies.stream().mapToLong(reply -> reply.length() - afterLine(reply, 0)).sum());
     if (all == null) {
       return NO_MEMORY;
     }
     int at = head.length;
     for (int part : partOfKey) {
-      byte[] reply = replies.get(part);
-      int length = Replies.end(reply, next[part], reply.length) - next[part];
-      System.arraycopy(reply, next[part], all, at, length);
+      OwnedBytes reply = replies.get(part);
+      int length = Replies.end(reply.array(), next[part], reply.length()) - next[part];
+      System.arraycopy(reply.array(), next[part], all.array(), at, length);
       next[part] += length;
       at += length;
     }
@@ -420,27 +441,28 @@ final class ScatterGather {
   }
 
   /** An array that begins with a head; null if there is no memory for it. */
-  private static byte @Nullable [] allocate(byte[] head, long more) {
+  private static @Nullable OwnedBytes allocate(byte[] head, long more) {
     long length = head.length + more;
-    byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryAllocate((int) length) : null;
-    if (all != null) {
-      System.arraycopy(head, 0, all, 0, head.length);
+    byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryTakeTight((int) length) : null;
+    if (all == null) {
+      return null;
     }
-    return all;
+    System.arraycopy(head, 0, all, 0, head.length);
+    return new OwnedBytes(all, (int) length, true);
   }
 
-  private record Range(byte[] reply, int from, int end) {}
+  private record Range(OwnedBytes reply, int from, int end) {}
 
   /** A line, followed by parts of replies; an error if there is no memory for that. */
-  private static byte[] join(String line, List<Range> ranges) {
+  private static OwnedBytes join(String line, List<Range> ranges) {
     byte[] head = Bytes.of(line + "\r\n");
-    byte[] all = allocate(head, ranges.stream().mapToLong(each -> each.end - each.from).sum());
+    OwnedBytes all = allocate(head, ranges.stream().mapToLong(each -> each.end - each.from).sum());
     if (all == null) {
       return NO_MEMORY;
     }
     int at = head.length;
     for (Range each : ranges) {
-      System.arraycopy(each.reply, each.from, all, at, each.end - each.from);
+      System.arraycopy(each.reply.array(), each.from, all.array(), at, each.end - each.from);
       at += each.end - each.from;
     }
     return all;
@@ -449,41 +471,47 @@ final class ScatterGather {
   /** Waits for the replies to all parts, which count as memory of the client. */
   private static final class Gathering {
     private final Forwarder client;
-    private final byte[][] replies;
+    private final OwnedBytes[] replies;
     private final int[] partOfKey;
     private final Merge merge;
-    private final Consumer<byte[]> then;
+    private final Consumer<OwnedBytes> then;
     private final AtomicInteger missing;
     private final AtomicLong heldBytes = new AtomicLong();
 
-    Gathering(Forwarder client, int parts, int[] partOfKey, Merge merge, Consumer<byte[]> then) {
+    Gathering(
+        Forwarder client, int parts, int[] partOfKey, Merge merge, Consumer<OwnedBytes> then) {
       this.client = client;
-      replies = new byte[parts][];
+      replies = new OwnedBytes[parts];
       missing = new AtomicInteger(parts);
       this.partOfKey = partOfKey;
       this.merge = merge;
       this.then = then;
     }
 
-    Consumer<byte[]> part(int i) {
+    Consumer<OwnedBytes> part(int i) {
       return reply -> {
-        heldBytes.addAndGet(reply.length);
-        if (client.hold(reply.length)) {
+        heldBytes.addAndGet(reply.length());
+        if (client.hold(reply.length())) {
           replies[i] = reply;
         } else {
           Arrays.fill(replies, NO_MEMORY);
         }
         if (missing.decrementAndGet() == 0) {
-          byte[] result = result();
+          OwnedBytes result = result();
+          for (OwnedBytes each : replies) {
+            if (each != result) {
+              each.release();
+            }
+          }
           client.release(heldBytes.get());
           then.accept(result);
         }
       };
     }
 
-    private byte[] result() {
-      for (byte[] reply : replies) {
-        if (reply[0] == '-') {
+    private OwnedBytes result() {
+      for (OwnedBytes reply : replies) {
+        if (reply.array()[0] == '-') {
           return reply;
         }
       }

@@ -207,7 +207,7 @@ public final class CommandExecutor {
         current != null && request.mayOffload() && current.forward(request, refusal);
     boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
     if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
-      Transactions.discardForwarded(context, request.session());
+      Transactions.discard(context, request.session());
     }
     return isPassedOn;
   }

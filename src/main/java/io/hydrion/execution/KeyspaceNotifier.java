@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -25,6 +26,7 @@ final class KeyspaceNotifier {
         case PostCommandTasks.AfterReplyTask sequel -> sequel.task().run();
         case PostCommandTasks.Message message -> {
           int unused = pubSub.publish(worker, message.kind(), message.channel(), message.payload());
+          BufferPool.release(message.payload().array());
         }
       }
     }

@@ -4,6 +4,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -29,8 +30,8 @@ public final class PostCommandTasks {
   /** Something that is to follow the command's reply. */
   record AfterReplyTask(Runnable task) implements Notice {}
 
-  /** A message that was published under locks. */
-  record Message(PubSub.Kind kind, byte[] channel, byte[] payload) implements Notice {}
+  /** A message that was published under locks, in a pooled array. */
+  record Message(PubSub.Kind kind, byte[] channel, ByteBuffer payload) implements Notice {}
 
   /** About what a notice takes besides its texts. */
   private static final int NOTICE_BYTES = 80;
@@ -47,7 +48,7 @@ public final class PostCommandTasks {
         NOTICE_BYTES
             + switch (notice) {
               case Event event -> event.key.length + length(event.fields);
-              case Message message -> (long) message.channel.length + message.payload.length;
+              case Message message -> (long) message.channel.length + message.payload.capacity();
               case AfterReplyTask unused -> 0;
             };
   }

@@ -402,11 +402,27 @@ public final class Request implements Arguments {
   }
 
   /**
-   * Publishes a message, at once or when the transaction's locks are released.
+   * An argument as a message for {@link #publish}. It is copied only if it has to wait.
+   *
+   * @throws StoreFullException when the heap has no room for that
+   */
+  public ByteBuffer message(int i) {
+    if (!worker.isNested()) {
+      return ByteBuffer.wrap(bytes, offset(i), length(i));
+    }
+    byte[] copy = BufferPool.tryTakeTight(length(i));
+    if (copy == null) {
+      throw StoreFullException.beforeChanges(length(i));
+    }
+    return ByteBuffer.wrap(copy).put(bytes, offset(i), length(i)).flip();
+  }
+
+  /**
+   * Publishes a {@link #message}, at once or when the transaction's locks are released.
    *
    * @return how many clients get it
    */
-  public int publish(PubSub.Kind kind, byte[] channel, byte[] message) {
+  public int publish(PubSub.Kind kind, byte[] channel, ByteBuffer message) {
     PubSub pubSub = worker.context().pubSub();
     if (!worker.isNested()) {
       return pubSub.publish(worker, kind, channel, message);

@@ -113,13 +113,26 @@ public final class Transactions {
 
   /**
    * Discards a client's queued commands and watches. The caller holds the locks of the shards of
-   * all watched keys, or no lock.
+   * all watched keys, or no lock, and runs the client's commands.
    */
   public void discard(Session session) {
     discard(context, session);
   }
 
   static void discard(ServerContext context, Session session) {
+    Transaction transaction = session.transaction();
+    forget(context, session);
+    if (transaction != null) {
+      release(transaction);
+    }
+  }
+
+  /** As {@link #discard}, for a client that is gone. Another thread may still run its commands. */
+  public void forget(Session session) {
+    forget(context, session);
+  }
+
+  private static void forget(ServerContext context, Session session) {
     if (session.isInTransaction()) {
       session.setTransaction(null);
       context.clientMemory().update(session);
@@ -187,16 +200,7 @@ public final class Transactions {
         run(request.worker(), session, transaction, out);
       }
     } finally {
-      discard(session);
-      release(transaction);
-    }
-  }
-
-  /** As {@link #discard}, once the commands have been copied for another node. */
-  static void discardForwarded(ServerContext context, Session session) {
-    Transaction transaction = session.transaction();
-    discard(context, session);
-    if (transaction != null) {
+      forget(session);
       release(transaction);
     }
   }

@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespWriter;
@@ -48,7 +49,7 @@ public final class Worker implements MessageSender {
   private long nestedMicros;
 
   private @Nullable Session current;
-  private final List<byte[]> ownMessages = new ArrayList<>();
+  private final List<OwnedBytes> ownMessages = new ArrayList<>();
 
   /** Which of the replies in {@link #out} have to wait for replicas; null: none. */
   private @Nullable PendingReplies pendingReplies;
@@ -437,7 +438,7 @@ public final class Worker implements MessageSender {
 
   /** Sends a message; one to the current client goes between its replies, never inside one. */
   @Override
-  public void deliver(Session to, byte[] bytes, BooleanSupplier wanted) {
+  public void deliver(Session to, OwnedBytes bytes, BooleanSupplier wanted) {
     if (to != current) {
       to.output().send(bytes, wanted);
     } else if (isNested() || holdsMessages) {
@@ -448,10 +449,11 @@ public final class Worker implements MessageSender {
   }
 
   /** Messages are sent even to a client that has turned replies off. */
-  private void writeMessage(byte[] bytes) {
+  private void writeMessage(OwnedBytes bytes) {
     boolean muted = out.isMuted();
     out.setMuted(false);
-    out.raw(bytes);
+    out.raw(bytes.array(), 0, bytes.length());
+    bytes.release();
     out.setMuted(muted);
   }
 }

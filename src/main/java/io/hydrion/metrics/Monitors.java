@@ -4,6 +4,7 @@ import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.MessageSender;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
@@ -93,7 +94,7 @@ public final class Monitors {
     if (!whole) {
       line.append(" ... (").append(bytesInAll).append(" bytes in all)");
     }
-    byte[] bytes = Bytes.of(line.append("\r\n").toString());
+    OwnedBytes bytes = OwnedBytes.wrap(Bytes.of(line.append("\r\n").toString()));
     for (Session session : sessions) {
       messenger.deliver(session, bytes, session::isMonitor);
     }

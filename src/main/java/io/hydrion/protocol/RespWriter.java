@@ -66,6 +66,13 @@ public final class RespWriter {
    * @throws ReplyTooLargeException when the heap has no room for it
    */
   public static OwnedBytes pooled(long bytes, Consumer<RespWriter> step) {
+    RespWriter out = pooled(bytes);
+    step.accept(out);
+    return out.finish();
+  }
+
+  /** As above, for a caller that writes by itself, and then calls {@link #finish}. */
+  public static RespWriter pooled(long bytes) {
     RespWriter out = new RespWriter();
     long padded = bytes + 32; // each element asks for room for the longest header
     if (padded > INITIAL) {
@@ -76,8 +83,12 @@ public final class RespWriter {
       }
       out.buffer = array;
     }
-    step.accept(out);
-    return new OwnedBytes(out.buffer, out.length, true);
+    return out;
+  }
+
+  /** Gives away the buffer. The writer must not be used again. */
+  public OwnedBytes finish() {
+    return new OwnedBytes(buffer, length, true);
   }
 
   public void setResp3(boolean value) {

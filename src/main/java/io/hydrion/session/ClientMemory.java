@@ -270,6 +270,9 @@ public final class ClientMemory {
 
   /** Begins or ends a client's restore of a backup, during which its limits are a little higher. */
   public void setRestoring(Session session, boolean value) {
+    if (session.isRestoring == value) {
+      return;
+    }
     session.isRestoring = value;
     session.limitBulkLength(settings.get(PROTO_MAX_BULK_LEN));
     budget.setRestoring(session.id(), value);
@@ -277,9 +280,7 @@ public final class ClientMemory {
 
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
-    if (session.isRestoring) {
-      setRestoring(session, false);
-    }
+    setRestoring(session, false);
     boolean unused = stopCounting(session);
     if (unsentSince.remove(session) != null || freeing.contains(session)) {
       freeingUntilMillis = clock.monotonicMillis() + SLOW_MILLIS;

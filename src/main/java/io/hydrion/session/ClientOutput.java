@@ -32,6 +32,11 @@ public interface ClientOutput {
   /** Sends bytes after all that were sent before. */
   void send(byte[] bytes);
 
+  /** Whether it sends {@link OwnedBytes} without a copy on the heap, and releases them. */
+  default boolean takesPooled() {
+    return false;
+  }
+
   /** Whether the client reads one stream of RESP, in which pushes may stand between replies. */
   default boolean takesPushes() {
     return false;
@@ -71,9 +76,15 @@ public interface ClientOutput {
     send(bytes);
   }
 
+  /** As above, and takes over the bytes. */
+  default void send(OwnedBytes bytes, BooleanSupplier wanted) {
+    send(bytes.toBytes(), wanted);
+  }
+
   /**
-   * As above, and says when the bytes have left for the client, so that whoever has much to send
-   * can keep what is on its way small. Bytes that are dropped never leave.
+   * As {@link #send(byte[], BooleanSupplier)}, and says when the bytes have left for the client, so
+   * that whoever has much to send can keep what is on its way small. Bytes that are dropped never
+   * leave.
    */
   default void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
     send(bytes, wanted);

@@ -1,9 +1,12 @@
 package io.hydrion.session;
 
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.text.Glob;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -214,9 +217,10 @@ public final class PubSub {
    * Sends a message to all subscribers.
    *
    * @param messenger of the thread that runs the publisher's command
+   * @param message has an array, which is not used after the call
    * @return how many clients it was sent to
    */
-  public int publish(MessageSender messenger, Kind kind, byte[] channel, byte[] message) {
+  public int publish(MessageSender messenger, Kind kind, byte[] channel, ByteBuffer message) {
     return publish(messenger, kind, channel, message, session -> true);
   }
 
@@ -231,7 +235,8 @@ public final class PubSub {
    * @param isReplayed whether the change has begun on another server, which then tells the clients
    *     that hear all nodes
    */
-  public void notify(MessageSender messenger, byte[] channel, byte[] message, boolean isReplayed) {
+  public void notify(MessageSender messenger, byte[] channel, byte[] text, boolean isReplayed) {
+    ByteBuffer message = ByteBuffer.wrap(text);
     if (isReplayed) {
       publish(messenger, Kind.CHANNEL, channel, message, to -> !to.cluster().hearsAllNodes());
       return;
@@ -240,25 +245,31 @@ public final class PubSub {
     if (!relays.isEmpty()) {
       Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
       for (Session node : relays) {
-        byte[] push = encoded.bytesOrClose(node, true);
+        OwnedBytes push = encoded.bytesOrClose(node, true);
         if (push != null) {
-          node.output().send(push);
+          node.output().send(push, () -> true);
         }
       }
+      encoded.release();
     }
   }
 
   /** Publishes a keyspace notification of another node, to the clients that hear all nodes. */
   public void notifyFromOtherNode(byte[] channel, byte[] message) {
     MessageSender sender = (to, bytes, wanted) -> to.output().send(bytes, wanted);
-    publish(sender, Kind.CHANNEL, channel, message, to -> to.cluster().hearsAllNodes());
+    publish(
+        sender,
+        Kind.CHANNEL,
+        channel,
+        ByteBuffer.wrap(message),
+        to -> to.cluster().hearsAllNodes());
   }
 
   private int publish(
       MessageSender messenger,
       Kind kind,
       byte[] channel,
-      byte[] message,
+      ByteBuffer message,
       Predicate<Session> audience) {
     ByteKey key = new ByteKey(channel);
     boolean matchesPatterns = kind == Kind.CHANNEL && !patterns.isEmpty();
@@ -296,25 +307,29 @@ public final class PubSub {
       Session session = entry.getKey();
       if (audience.test(session)
           && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
-        byte[] bytes = message.bytesOrClose(session, session.isResp3());
+        OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
         if (bytes != null) {
           messenger.deliver(session, bytes, entry.getValue());
         }
         receivers++;
       }
     }
+    message.release();
     return receivers;
   }
 
-  /** A message encoded for each protocol version, on first use. */
+  /** A message encoded on first use for each protocol version, pooled or not. */
   private static final class Encoded {
+    /** The bytes of the kind, of all headers and of the line ends. */
+    private static final int FRAMING_MAX = 64;
+
     private final Kind kind;
     private final byte @Nullable [] pattern;
     private final byte[] channel;
-    private final byte[] message;
-    private final byte[] @org.jspecify.annotations.Nullable [] forms = new byte[2][];
+    private final ByteBuffer message;
+    private final @Nullable OwnedBytes[] forms = new OwnedBytes[4];
 
-    Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, byte[] message) {
+    Encoded(Kind kind, byte @Nullable [] pattern, byte[] channel, ByteBuffer message) {
       this.kind = kind;
       this.pattern = pattern;
       this.channel = channel;
@@ -322,9 +337,10 @@ public final class PubSub {
     }
 
     /** Null when the heap has no room. The receiver is closed then, so it knows of the loss. */
-    byte @Nullable [] bytesOrClose(Session receiver, boolean resp3) {
+    @Nullable OwnedBytes bytesOrClose(Session receiver, boolean resp3) {
       try {
-        return bytes(resp3);
+        boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;
+        return bytes(resp3, isLarge && receiver.output().takesPooled()).retain();
       } catch (ReplyTooLargeException e) {
         LOG.warn("Closing client {}: no room for a message to it", receiver.address());
         receiver.cutOff();
@@ -333,23 +349,43 @@ public final class PubSub {
       }
     }
 
-    private byte[] bytes(boolean resp3) {
-      int form = resp3 ? 1 : 0;
-      byte[] bytes = forms[form];
+    private OwnedBytes bytes(boolean resp3, boolean isPooled) {
+      int form = (resp3 ? 1 : 0) + (isPooled ? 2 : 0);
+      OwnedBytes bytes = forms[form];
       if (bytes == null) {
-        RespWriter writer = new RespWriter();
-        writer.setResp3(resp3);
-        writer.push(pattern == null ? 3 : 4);
-        writer.bulk(kind.message);
-        if (pattern != null) {
-          writer.bulk(pattern);
+        RespWriter out = write(resp3);
+        if (isPooled) {
+          bytes = out.finish();
+        } else {
+          bytes = OwnedBytes.wrap(out.toBytes());
+          out.finish().release();
         }
-        writer.bulk(channel);
-        writer.bulk(message);
-        bytes = writer.toBytes();
         forms[form] = bytes;
       }
       return bytes;
+    }
+
+    private RespWriter write(boolean resp3) {
+      long names = (long) channel.length + (pattern == null ? 0 : pattern.length);
+      RespWriter out = RespWriter.pooled(FRAMING_MAX + names + message.remaining());
+      out.setResp3(resp3);
+      out.push(pattern == null ? 3 : 4);
+      out.bulk(kind.message);
+      if (pattern != null) {
+        out.bulk(pattern);
+      }
+      out.bulk(channel);
+      out.bulk(message.array(), message.arrayOffset() + message.position(), message.remaining());
+      return out;
+    }
+
+    /** Leaves the bytes to their receivers. */
+    void release() {
+      for (OwnedBytes form : forms) {
+        if (form != null) {
+          form.release();
+        }
+      }
     }
   }
 

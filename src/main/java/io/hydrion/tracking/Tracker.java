@@ -3,6 +3,7 @@ package io.hydrion.tracking;
 import io.hydrion.acl.AclRules;
 import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.MessageSender;
 import io.hydrion.session.Session;
 import io.hydrion.session.TrackingState;
@@ -198,7 +199,7 @@ public final class Tracker implements TrackingState {
 
   private void drainTo(MessageSender sender) {
     if (!queue.isEmpty()) {
-      queue.drainTo(bytes -> sender.deliver(session, bytes, () -> true));
+      queue.drainTo(bytes -> sender.deliver(session, OwnedBytes.wrap(bytes), () -> true));
     }
   }
 

@@ -82,6 +82,30 @@ class ClusterMoveTargetTest extends TwoNodes {
   }
 
   @Test
+  void failedMoves_evictNoMoreThanTheOneThatWorks() {
+    fillList();
+    call(second, "CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru");
+    fillCache(second, "", 12_000);
+    String count = "CLUSTER COUNTKEYSINSLOT " + slot("a");
+    int before = Integer.parseInt(call(second, count));
+    for (int attempt = 0; attempt < 3; attempt++) {
+      int[] pieces = {0};
+      beforeMessage =
+          length -> {
+            if (length > 10_000 && ++pieces[0] == 7) {
+              throw new IllegalStateException("the link has broken");
+            }
+          };
+      assertThat(move()).isFalse();
+      awaitReply(second, "CLUSTER MOVES", "slots_arriving:0");
+    }
+    beforeMessage = length -> {};
+    assertThat(move()).isTrue();
+    assertThat(before - Integer.parseInt(call(second, count)))
+        .isBetween(ELEMENTS / 2, ELEMENTS + before / 10);
+  }
+
+  @Test
   void cacheThatIsTooSmall_failsTheMove() {
     fillList();
     call(second, "CONFIG SET maxmemory 1mb maxmemory-policy allkeys-lru");

@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.memory.Allocations;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.time.Duration;
@@ -87,6 +88,26 @@ class ClusterProxyTest extends TwoNodes {
             var transaction = client.multi();
             transaction.setGet("a", value);
             assertThat(transaction.exec()).containsExactly(value);
+          };
+      assertThat(Allocations.copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {200_000, 1_500_000})
+  void largeValuesForSeveralNodes_leaveNoGarbage(int size) throws Throwable {
+    String a = "a".repeat(size);
+    String b = "b".repeat(size);
+    call(first, "CONFIG SET cluster-split-commands yes");
+    try (Jedis client = connect(first);
+        RawSocket subscriber = new RawSocket(second.port())) {
+      subscriber.call("SUBSCRIBE", "c");
+      Executable round =
+          () -> {
+            client.mset("a", a, "b", b);
+            assertThat(client.mget("a", "b", "none", "a")).containsExactly(a, b, null, a);
+            client.publish("c", a);
+            assertThat(subscriber.reply(60_000)).endsWith("\r\n" + a + "\r\n");
           };
       assertThat(Allocations.copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
     }

@@ -20,6 +20,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -231,7 +232,7 @@ class EngineLincheckTest {
 
     @Operation(nonParallelGroup = "publisher")
     public int publish() {
-      return pubSub.publish(publisher, PubSub.Kind.CHANNEL, Bytes.of("c1"), Bytes.EMPTY);
+      return pubSub.publish(publisher, PubSub.Kind.CHANNEL, Bytes.of("c1"), ByteBuffer.allocate(0));
     }
 
     @Operation

@@ -2,6 +2,7 @@ package io.hydrion.memory;
 
 import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
+import java.util.Arrays;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.function.Executable;
 
@@ -17,15 +18,17 @@ public final class Allocations {
   }
 
   /**
-   * The least of several rounds: the first ones fill the pools, and background work adds to any.
+   * The median of several rounds: the first ones fill the pools, and background work adds to any.
    */
   public static double copies(int size, LongSupplier allocated, Executable round) throws Throwable {
-    long least = Long.MAX_VALUE;
+    long[] bytes = new long[ROUNDS];
+    BufferPool.clear(); // arrays of earlier tests would hide a leak
     for (int i = 0; i < ROUNDS; i++) {
       long before = allocated.getAsLong();
       round.execute();
-      least = Math.min(least, allocated.getAsLong() - before);
+      bytes[i] = allocated.getAsLong() - before;
     }
-    return (double) least / size;
+    Arrays.sort(bytes);
+    return (double) bytes[(ROUNDS - 1) / 2] / size;
   }
 }

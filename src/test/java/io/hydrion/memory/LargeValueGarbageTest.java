@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.event.proto.Proto;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -75,6 +76,9 @@ class LargeValueGarbageTest {
     "0, XADD x MAXLEN 1 * f @; XRANGE x - +",
     "0, CACHE.SET k @ text/html; CACHE.GET k",
     "0, MULTI; SET k @; GET k; EXEC",
+    "0, MULTI; SET k @; DISCARD; MULTI; SET k @; RESET",
+    "0, WATCH w; SET w 1; MULTI; SET k @; EXEC",
+    "0, PUBLISH c @; SPUBLISH c @; MULTI; PUBLISH c @; EXEC",
     "1, EVENT.APPEND s @",
     "2, EVENT.APPEND s @; EVENT.READ s; EVENT.DELETE s",
     "1, 'EVAL redis.call(\"set\",KEYS[1],ARGV[1]) 1 k @'",
@@ -93,6 +97,32 @@ class LargeValueGarbageTest {
               }
             };
         assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(copiesLeft + 0.5);
+      }
+    }
+  }
+
+  @Test
+  void subscribers_shareAMessage_untilTheLastOneHasIt() throws Throwable {
+    try (Jedis publisher = new Jedis("127.0.0.1", server.port(), 60_000);
+        RawSocket one = new RawSocket(server.port());
+        RawSocket other = new RawSocket(server.port());
+        RawSocket byPattern = new RawSocket(server.port())) {
+      one.call("SUBSCRIBE", "c");
+      other.call("SUBSCRIBE", "c");
+      byPattern.call("HELLO", "3");
+      byPattern.call("PSUBSCRIBE", "*");
+      for (int size : SIZES) {
+        List<String> values = List.of("a".repeat(size), "b".repeat(size));
+        Executable round =
+            () -> {
+              for (String value : values) {
+                assertThat(publisher.publish("c", value)).isEqualTo(3);
+                for (RawSocket subscriber : List.of(one, other, byPattern)) {
+                  assertThat(subscriber.reply(60_000)).endsWith("\r\n" + value + "\r\n");
+                }
+              }
+            };
+        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(0.5);
       }
     }
   }

@@ -12,6 +12,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.PubSub;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -184,7 +185,7 @@ public final class PubSubCommands {
     }
     // First, since the command is repeated if they find no room.
     byte[] channel = request.copy(1);
-    byte[] message = request.copy(2);
+    ByteBuffer message = request.message(2);
     Cluster cluster = currentCluster.get();
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
       request.runOnReplicas();

@@ -38,7 +38,7 @@ public final class ClientLifecycle {
     context.clientMemory().forget(session);
     endDeliveries(session);
     context.tracking().forget(session);
-    transactions.discard(session);
+    transactions.forget(session);
     forgetReplica.accept(session);
     ClusterState.Forwarding forwarding = session.cluster().forwarding();
     if (forwarding != null) {

@@ -124,7 +124,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Forgets what has been received but not applied: the primary will send it again. */
   public void reset() {
     session.decoder().reset();
-    transactions.discard(session);
+    transactions.forget(session);
     buffer = Bytes.EMPTY;
     start = 0;
     decoded = 0;

@@ -741,6 +741,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   @Override
+  public boolean takesPooled() {
+    return true;
+  }
+
+  @Override
   public boolean takesPushes() {
     return true;
   }
@@ -770,7 +775,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void send(byte[] bytes, BooleanSupplier wanted) {
-    send(new Message(OwnedBytes.wrap(bytes), wanted, 0, null, null));
+    send(OwnedBytes.wrap(bytes), wanted);
+  }
+
+  @Override
+  public void send(OwnedBytes bytes, BooleanSupplier wanted) {
+    send(new Message(bytes, wanted, 0, null, null));
   }
 
   @Override
@@ -849,6 +859,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
   }
 
+  /** The buffer has no spare room: TLS could append to it, and the array may be shared. */
   private static ByteBuf wrap(OwnedBytes bytes) {
     return new UnpooledHeapByteBuf(
         UnpooledByteBufAllocator.DEFAULT, bytes.array(), bytes.array().length) {
@@ -856,7 +867,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       protected void freeArray(byte[] array) {
         bytes.release();
       }
-    }.writerIndex(bytes.length());
+    }.slice(0, bytes.length());
   }
 
   /** Closes at once; called by the connection's own loop. */
