@@ -306,6 +306,11 @@ public final class Request implements Arguments {
     return worker.isReplaying() || session.isPrimary();
   }
 
+  /** Whether the command rebuilds what another server had: in a replay, or from a backup. */
+  public boolean isCopying() {
+    return isReplaying() || session.isRestoring();
+  }
+
   /**
    * Begins to name an effect of the command, which is logged in place of the command itself. The
    * given number of arguments, including the name, must follow. May be called again for more.

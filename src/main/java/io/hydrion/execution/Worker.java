@@ -431,8 +431,11 @@ public final class Worker implements MessageSender {
 
   private void writeHeldMessages() {
     if (!isNested() && !ownMessages.isEmpty()) {
-      ownMessages.forEach(this::writeMessage);
-      ownMessages.clear();
+      try {
+        ownMessages.forEach(this::writeMessage);
+      } finally {
+        ownMessages.clear(); // none is released twice
+      }
     }
   }
 

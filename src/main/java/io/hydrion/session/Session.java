@@ -416,6 +416,11 @@ public final class Session implements LogTags.Source {
     decoder.setBulkLengthMax(isRestoring ? Integer.MAX_VALUE : bytes);
   }
 
+  /** Whether the client restores a backup. */
+  public boolean isRestoring() {
+    return isRestoring;
+  }
+
   /** Whether the client copies keys from another server (CLIENT IMPORT-SOURCE). */
   public boolean isImportSource() {
     return importSource;

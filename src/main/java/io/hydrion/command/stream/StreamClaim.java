@@ -119,7 +119,7 @@ final class StreamClaim {
   Outcome take(long ms, long seq, int argument) {
     boolean isPending = group.findPending(ms, seq);
     // A copy of a stream, made of commands, has pending entries whose entries have been deleted.
-    boolean isCopy = request.isReplaying() && isForced && !isPending;
+    boolean isCopy = request.isCopying() && isForced && !isPending;
     if (!isCopy && !stream.cursor().find(ms, seq)) {
       if (!isPending) {
         return Outcome.LEFT;

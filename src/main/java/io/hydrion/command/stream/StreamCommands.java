@@ -11,6 +11,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.store.stream.StreamProducers.NewId;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -132,10 +133,12 @@ public final class StreamCommands {
     byte[] mark =
         options.producer == 0 ? Bytes.EMPTY : StreamIdempotencyCommands.of(request, options, first);
     if (mark.length > 0 && StreamIdempotencyCommands.isKnown(request, out, stream, options, mark)) {
-      if (request.isLogged()) {
-        options.name(
-            request, stream,
-            at); // with the existing ID: the duplicate is only counted, as it was here
+      // A replay knows a duplicate by its old ID. XSETID can make that ID new again.
+      if (stream.compareLast(id.ms, id.seq) >= 0) {
+        stream.producers().countDuplicate();
+        if (request.isLogged()) {
+          options.name(request, stream, at);
+        }
       }
       return;
     }
@@ -143,9 +146,13 @@ public final class StreamCommands {
     if (StreamValue.isTooLarge(request, first, words)) {
       throw new CommandError("ERR Elements are too large to be stored");
     }
-    stream.append(id.ms, id.seq, request, first, words);
-    if (mark.length > 0) {
-      StreamIdempotencyCommands.add(request, stream, options.producer, mark, id.ms, id.seq);
+    NewId idempotentId =
+        mark.length == 0 ? null : StreamIdempotencyCommands.newId(request, options.producer, mark);
+    if (idempotentId == null) {
+      stream.append(id.ms, id.seq, request, first, words);
+    } else {
+      options.isFirstMark = !isThere || !stream.producers().exists();
+      stream.append(id.ms, id.seq, request, first, words, idempotentId);
     }
     out.bulkPair(id.ms, id.seq);
     request.db().changedValue(entry);
@@ -153,7 +160,10 @@ public final class StreamCommands {
       request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
       stream.rehome();
     }
-    if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
+    if (request.isLogged() && idempotentId != null && options.isFirstMark) {
+      options.name(request, stream, at);
+      StreamEffects.firstIdempotentId(request, idempotentId, id);
+    } else if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
       options.name(request, stream, at);
     }
     request.db().ready(entry);

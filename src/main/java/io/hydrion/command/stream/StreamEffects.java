@@ -3,6 +3,7 @@ package io.hydrion.command.stream;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamProducers.NewId;
 
 /** Logs the effects of commands on consumer groups as deterministic commands. */
 final class StreamEffects {
@@ -54,6 +55,20 @@ final class StreamEffects {
     Effects effect = request.effect(7).word("XGROUP").word("SETID");
     effect.argument(request, key).argument(request, groupName).id(group.lastMs(), group.lastSeq());
     effect.word("ENTRIESREAD").number(group.entriesRead());
+  }
+
+  /** Logs both settings for idempotent IDs: the server that replays may have other defaults. */
+  static void idempotencySettings(Request request, int seconds, int sizeMax) {
+    Effects effect = request.effect(6).word("XCFGSET").argument(request, 1);
+    effect.word("IDMP-DURATION").number(seconds).word("IDMP-MAXSIZE").number(sizeMax);
+  }
+
+  /** Logs the first idempotent ID of a stream, after the settings, whose change would drop it. */
+  static void firstIdempotentId(Request request, NewId first, StreamId entry) {
+    idempotencySettings(request, first.seconds(), first.sizeMax());
+    Effects effect = request.effect(5).word("XIDMPRECORD").argument(request, 1);
+    effect.bytes(first.producer(), 0, first.producer().length);
+    effect.bytes(first.id(), 0, first.id().length).id(entry.ms, entry.seq);
   }
 
   /** Logs the creation of a consumer. */

@@ -15,6 +15,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.StreamProducers;
+import io.hydrion.store.stream.StreamProducers.NewId;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -108,26 +109,17 @@ public final class StreamIdempotencyCommands {
       options.id.ms = producers.ms(found);
       options.id.seq = producers.seq(found);
     }
-    producers.countDuplicate();
     out.bulkPair(options.id.ms, options.id.seq);
     return true;
   }
 
-  /** Stores the idempotent ID of a new entry. */
-  static void add(
-      Request request, StreamValue stream, int producer, byte[] mark, long ms, long seq) {
-    StreamProducers producers = stream.producers();
-    open(request, producers);
-    int at = request.offset(producer);
-    producers.add(request.bytes(), at, request.length(producer), mark, 0, mark.length, ms, seq);
-  }
-
-  private static void open(Request request, StreamProducers producers) {
-    if (!producers.exists()) {
-      producers.configure(
-          request.settings().get(STREAM_IDMP_DURATION),
-          request.settings().get(STREAM_IDMP_MAXSIZE));
-    }
+  /** An idempotent ID of the producer whose name is at an argument, with the default settings. */
+  static NewId newId(Request request, int producer, byte[] mark) {
+    return new NewId(
+        request.copy(producer),
+        mark,
+        request.settings().get(STREAM_IDMP_DURATION),
+        request.settings().get(STREAM_IDMP_MAXSIZE));
   }
 
   private static StreamValue stream(Request request) {
@@ -162,12 +154,20 @@ public final class StreamIdempotencyCommands {
       throw new CommandError("ERR At least one parameter must be specified");
     }
     StreamProducers producers = stream.producers();
-    open(request, producers);
+    boolean isFirst = !producers.exists();
+    if (isFirst) {
+      producers.configure(
+          request.settings().get(STREAM_IDMP_DURATION),
+          request.settings().get(STREAM_IDMP_MAXSIZE));
+    }
     duration = duration == 0 ? producers.duration() : duration;
     size = size == 0 ? producers.sizeMax() : size;
-    if (duration != producers.duration() || size != producers.sizeMax()) {
+    if (isFirst || duration != producers.duration() || size != producers.sizeMax()) {
       producers.clear();
       producers.configure(duration, size);
+      if (request.isLogged()) {
+        StreamEffects.idempotencySettings(request, duration, size);
+      }
       stream.rehome();
       request.db().changedGroups(stream.entry(), "");
     }
@@ -195,22 +195,20 @@ public final class StreamIdempotencyCommands {
           "ERR " + (request.length(2) == 0 ? "producer" : "idempotent") + " ID must be non-empty");
     }
     StreamValue stream = stream(request);
-    if (!stream.cursor().find(id.ms, id.seq)) {
+    if (!request.isCopying() && !stream.cursor().find(id.ms, id.seq)) {
       throw new CommandError("ERR No such message in stream");
     }
     StreamProducers producers = stream.producers();
-    open(request, producers);
-    int at = request.offset(2);
-    int found =
-        producers.find(
-            request.bytes(),
-            at,
-            request.length(2),
-            request.bytes(),
-            request.offset(3),
-            request.length(3));
-    if (found == 0) {
-      add(request, stream, 2, request.copy(3), id.ms, id.seq);
+    NewId next = newId(request, 2, request.copy(3));
+    byte[] producer = next.producer();
+    int found = producers.find(producer, 0, producer.length, next.id(), 0, next.id().length);
+    if (found == 0 || request.isReplaying()) { // it may have expired only where it was logged
+      boolean isFirst = !producers.exists();
+      producers.forget(producer, 0, producer.length, next.id());
+      producers.add(next, id.ms, id.seq, () -> {});
+      if (isFirst && request.isLogged()) {
+        StreamEffects.firstIdempotentId(request, next, id);
+      }
       stream.rehome();
       request.db().changedGroups(stream.entry(), "");
     } else if (producers.ms(found) != id.ms || producers.seq(found) != id.seq) {

@@ -126,7 +126,7 @@ public final class StreamReleaseCommand {
       return true;
     }
     // With one ID, it has been logged because it had an effect, or it copies a pending entry.
-    boolean isCopy = request.isReplaying() && end - first == 1;
+    boolean isCopy = request.isCopying() && end - first == 1;
     if (isForced && (isCopy || stream.cursor().find(id.ms, id.seq))) {
       group.addReleased(id.ms, id.seq, count(0));
       return true;

@@ -44,6 +44,9 @@ final class TrimOptions {
   /** Whether the server computes the idempotent ID from the content. */
   boolean isMarkedByContent;
 
+  /** Whether the idempotent ID is the stream's first, which is logged by itself. */
+  boolean isFirstMark;
+
   private @Nullable EntryReferences references;
   private Strategy strategy = Strategy.NONE;
   private boolean isApproximate;
@@ -213,11 +216,11 @@ final class TrimOptions {
    * @param idAt the position of the ID; the number of all arguments when there is none
    */
   void name(Request request, StreamValue stream, int idAt) {
-    int limits = 0;
+    int omitted = 0;
     for (int i = 2; i < idAt; i = end(request, i)) {
-      limits += request.is(i, "limit") ? 1 : 0;
+      omitted += isOmitted(request, i) ? end(request, i) - i : 0;
     }
-    Effects effect = request.effect(request.argc() - 2 * limits).name(request).argument(request, 1);
+    Effects effect = request.effect(request.argc() - omitted).name(request).argument(request, 1);
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
       if (endsWithBlock() && request.is(i, "maxlen")) {
@@ -229,13 +232,17 @@ final class TrimOptions {
         } else {
           nameThreshold(effect, stream);
         }
-      } else if (!request.is(i, "limit")) {
+      } else if (!isOmitted(request, i)) {
         effect.arguments(request, i, end);
       }
     }
     if (idAt < request.argc()) {
       effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
     }
+  }
+
+  private boolean isOmitted(Request request, int i) {
+    return request.is(i, "limit") || (isFirstMark && i == producer - 1);
   }
 
   private void nameCheckedRange(Effects effect, boolean hasOperator) {

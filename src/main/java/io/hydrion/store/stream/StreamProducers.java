@@ -48,6 +48,10 @@ public final class StreamProducers {
     void visit(byte[] id, int off, int len, long ms, long seq);
   }
 
+  /** A producer's idempotent ID, and the settings for a stream that has none yet. */
+  @SuppressWarnings("ArrayRecordComponent")
+  public record NewId(byte[] producer, byte[] id, int seconds, int sizeMax) {}
+
   private final OverflowBlocks overflow;
   private final int field;
   private final NameTable producers;
@@ -174,22 +178,56 @@ public final class StreamProducers {
   }
 
   /**
-   * Stores a producer's idempotent ID for an entry. The ID must be new, and the entry later than
-   * all others of the producer. If there are too many IDs, the oldest is removed.
+   * Stores a producer's idempotent ID for an entry. The ID must be new. It replaces another one of
+   * the producer for that entry. If there are too many IDs, the oldest is removed.
    *
    * @throws StoreFullException when there is no room; nothing has changed then
    */
   public void add(byte[] of, int ofAt, int ofLen, byte[] id, int at, int len, long ms, long seq) {
+    add(of, ofAt, ofLen, id, at, len, ms, seq, () -> {});
+  }
+
+  /** As above, together with a change that may find no room either: both happen, or neither. */
+  public void add(NewId next, long ms, long seq, Runnable change) {
+    boolean isFirst = !exists();
+    if (isFirst) {
+      configure(next.seconds, next.sizeMax);
+    }
+    try {
+      add(next.producer, 0, next.producer.length, next.id, 0, next.id.length, ms, seq, change);
+    } catch (StoreFullException full) {
+      if (isFirst) {
+        free();
+      }
+      throw full;
+    }
+  }
+
+  private void add(
+      byte[] of,
+      int ofAt,
+      int ofLen,
+      byte[] id,
+      int at,
+      int len,
+      long ms,
+      long seq,
+      Runnable change) {
     int producer = producer(of, ofAt, ofLen);
     boolean isNew = producer == 0;
     if (isNew) {
       producer = producers().add(-1 - producers().rank(of, ofAt, ofLen), of, ofAt, ofLen);
     }
     int marked = 0;
+    boolean isQueued = false;
     try {
       marked = ids.at(producer, IDS).add(-1 - ids.rank(id, at, len), id, at, len);
-      queue.at(producer, QUEUE).insert(ms, seq);
+      isQueued = queue.at(producer, QUEUE).insert(ms, seq);
+      change.run();
     } catch (StoreFullException full) {
+      if (isQueued) {
+        queue.remove();
+      }
       if (marked != 0) {
         ids.at(producer, IDS).remove(ids.rank(id, at, len));
       }
@@ -197,6 +235,9 @@ public final class StreamProducers {
         producers().remove(producers().rank(of, ofAt, ofLen));
       }
       throw full;
+    }
+    if (!isQueued) {
+      removeId(producer, Bytes.getInt(queue.bytes(), queue.value()));
     }
     Bytes.putInt(queue.bytes(), queue.value(), marked);
     Bytes.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID, ms);
@@ -212,6 +253,10 @@ public final class StreamProducers {
     assert found;
     int marked = Bytes.getInt(queue.bytes(), queue.value());
     queue.remove();
+    removeId(producer, marked);
+  }
+
+  private void removeId(int producer, int marked) {
     byte[] a = overflow.chunk(marked);
     int name = overflow.offset(marked) + ID_NAME;
     ids.at(producer, IDS).remove(ids.rank(a, name, ids.nameLength(marked)));

@@ -175,6 +175,26 @@ public final class StreamValue extends AggregateValue {
     }
   }
 
+  /** As above, with an idempotent ID, which must be new. */
+  public void append(
+      long ms, long seq, ByteRanges from, int first, int words, StreamProducers.NewId id) {
+    if (keyEntry.exists()) {
+      settle();
+      producers.add(id, ms, seq, () -> blocks.append(owner.limits(), ms, seq, from, first, words));
+      return;
+    }
+    OverflowBlocks built = build();
+    try {
+      new StreamBlocks(built).append(owner.limits(), ms, seq, from, first, words);
+      new StreamProducers(built, PRODUCERS).add(id, ms, seq, () -> {});
+      link(built);
+    } catch (StoreFullException full) {
+      freeIn(built);
+      throw full;
+    }
+    overflow.markNewer();
+  }
+
   /** Deletes the entry with an ID, if it exists. */
   public boolean delete(long ms, long seq) {
     if (!cursor.find(ms, seq)) {

@@ -251,6 +251,50 @@ public class ReplayedLogTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "XADD x IDMP p a * f v; XADD x IDMP p b * f v",
+        "XADD x 1 f v; XADD x MAXLEN ~ 0 LIMIT 9 IDMPAUTO p * f v",
+        "XADD x 1 f v; XCFGSET x IDMP-DURATION 500",
+        "XADD x 1 f v; XCFGSET x IDMP-MAXSIZE 3",
+        "XADD x 4000000000000 f v; XIDMPRECORD x p a 4000000000000",
+        "XADD x IDMP p a * f v; XTRIM x MAXLEN 0; BGREWRITEAOF",
+        "XADD x IDMP p a * f v; XTRIM x MAXLEN 0; XSETID x 1; XADD x IDMP p a * f v",
+        "XADD x IDMP p a * f v; XTRIM x MAXLEN 0; XSETID x 1; XADD x IDMP p b * f v; XADD x IDMP p"
+            + " a * f v"
+      })
+  void idempotentIds_areTheSameWithOtherDefaults(String lines) throws Exception {
+    prepare(lines);
+    TreeMap<String, String> before;
+    try (Hydrion server =
+        start(clock, "stream-idmp-duration", "500", "aof-use-rdb-preamble", "no")) {
+      HydrionClient client = server.newClient();
+      for (String line : lines.split("; ", -1)) {
+        assertThat(run(client, line.split(" "))).doesNotContain("ERR");
+      }
+      await().until(() -> KeptServers.info(client, "aof_rewrite_in_progress").equals("0"));
+      before = keys(server.port());
+    }
+    try (Hydrion server = start(clock)) {
+      assertSame(lines, keys(server.port()), before);
+    }
+  }
+
+  @Test
+  void restoringClient_mayReferToDeletedEntries() {
+    prepare("restoring");
+    try (Hydrion server = start(clock)) {
+      HydrionClient client = server.newClient();
+      run(client, "XGROUP CREATE x g 0 MKSTREAM".split(" "));
+      run(client, "REPLCONF", "restoring", "1");
+      assertThat(run(client, "XIDMPRECORD x p a 1-0".split(" "))).contains("OK");
+      run(client, "XCLAIM x g c 0 1-0 FORCE JUSTID".split(" "));
+      run(client, "XNACK x g FAIL IDS 1 2-0 FORCE".split(" "));
+      assertThat(run(client, "XPENDING", "x", "g")).contains("1-0", "2-0");
+    }
+  }
+
   @Test
   void redis_hasTheSameKeys() throws Exception {
     assumeTrue(RealRedis.isInstalled(), "redis-server is not installed: nothing to compare with");
