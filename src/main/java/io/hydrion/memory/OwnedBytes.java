@@ -40,6 +40,11 @@ public final class OwnedBytes {
     return owners != null;
   }
 
+  /** How many owners there are now; 1 if they are not counted, or if none is left. */
+  public int owners() {
+    return owners == null ? 1 : Math.max(1, owners.get());
+  }
+
   /** Adds an owner, and returns this. The caller must be one. None may write from now on. */
   public OwnedBytes retain() {
     if (owners != null) {

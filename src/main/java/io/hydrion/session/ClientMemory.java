@@ -305,7 +305,7 @@ public final class ClientMemory {
             + session.queuedBytes()
             + session.namesBytes()
             + session.cluster().heldBytes()
-            + session.output().pendingBytes();
+            + session.output().chargedBytes();
     PendingLogins.Login login = session.pendingLogin();
     if (login != null) {
       login.hold(bytes);
@@ -393,7 +393,7 @@ public final class ClientMemory {
     long unsent =
         holders()
             .filter(each -> each.pendingLogin() == null)
-            .mapToLong(each -> each.output().pendingBytes())
+            .mapToLong(each -> each.output().chargedBytes())
             .sum();
     boolean readersFirst = !sparing && unsent > total.get() / 2;
     ToLongFunction<Holder> size = holder -> readersFirst ? holder.unsent : holder.bytes;
@@ -430,7 +430,7 @@ public final class ClientMemory {
             .filter(isCandidate)
             .map(
                 session ->
-                    new Holder(session, session.heldBytes.get(), session.output().pendingBytes()))
+                    new Holder(session, session.heldBytes.get(), session.output().chargedBytes()))
             .filter(holder -> holder.bytes > 0)
             .sorted(Comparator.comparingLong(size).reversed())
             .toList();

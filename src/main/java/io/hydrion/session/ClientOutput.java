@@ -115,6 +115,11 @@ public interface ClientOutput {
   /** How many bytes are still to be transmitted. */
   long pendingBytes();
 
+  /** As above, with only this client's part of the messages that it shares with others. */
+  default long chargedBytes() {
+    return pendingBytes();
+  }
+
   /**
    * Runs a task once most of what has been sent is transmitted; only one task can wait for that.
    * Called by the thread that runs the client's commands.

@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -148,21 +149,26 @@ public final class StreamCommands {
     }
     NewId idempotentId =
         mark.length == 0 ? null : StreamIdempotencyCommands.newId(request, options.producer, mark);
+    boolean hadProducers = isThere && stream.producers().exists();
     if (idempotentId == null) {
       stream.append(id.ms, id.seq, request, first, words);
     } else {
-      options.isFirstMark = !isThere || !stream.producers().exists();
       stream.append(id.ms, id.seq, request, first, words, idempotentId);
     }
     out.bulkPair(id.ms, id.seq);
     request.db().changedValue(entry);
-    if (options.trim(stream) > 0) {
+    boolean isTrimmed = options.trim(stream) > 0;
+    if (isTrimmed) {
       request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
       stream.rehome();
     }
-    if (request.isLogged() && idempotentId != null && options.isFirstMark) {
-      options.name(request, stream, at);
+    if (request.isLogged() && idempotentId != null && !hadProducers) {
+      Effects effect = request.effect(3 + words).name(request).argument(request, 1);
+      effect.id(id.ms, id.seq).arguments(request, first, request.argc());
       StreamEffects.firstIdempotentId(request, idempotentId, id);
+      if (isTrimmed) { // last, since Redis records no ID for an entry that is gone
+        options.nameTrim(request, stream, at);
+      }
     } else if (request.isLogged() && (options.dependsOnLayout() || !options.hasId || id.isOpen)) {
       options.name(request, stream, at);
     }

@@ -7,6 +7,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.stream.StreamValue;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,9 +44,6 @@ final class TrimOptions {
 
   /** Whether the server computes the idempotent ID from the content. */
   boolean isMarkedByContent;
-
-  /** Whether the idempotent ID is the stream's first, which is logged by itself. */
-  boolean isFirstMark;
 
   private @Nullable EntryReferences references;
   private Strategy strategy = Strategy.NONE;
@@ -216,11 +214,33 @@ final class TrimOptions {
    * @param idAt the position of the ID; the number of all arguments when there is none
    */
   void name(Request request, StreamValue stream, int idAt) {
-    int omitted = 0;
-    for (int i = 2; i < idAt; i = end(request, i)) {
-      omitted += isOmitted(request, i) ? end(request, i) - i : 0;
+    IntPredicate isKept = i -> !request.is(i, "limit");
+    int words = 2 + countWords(request, idAt, isKept) + request.argc() - idAt;
+    Effects effect = request.effect(words).name(request).argument(request, 1);
+    nameOptions(effect, request, stream, idAt, isKept);
+    if (idAt < request.argc()) {
+      effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
     }
-    Effects effect = request.effect(request.argc() - omitted).name(request).argument(request, 1);
+  }
+
+  /** Logs only the trimming of an XADD, as XTRIM. */
+  void nameTrim(Request request, StreamValue stream, int idAt) {
+    IntPredicate isKept =
+        i -> i != producer - 1 && !request.is(i, "limit") && !request.is(i, "nomkstream");
+    Effects effect = request.effect(2 + countWords(request, idAt, isKept));
+    nameOptions(effect.word("XTRIM").argument(request, 1), request, stream, idAt, isKept);
+  }
+
+  private static int countWords(Request request, int idAt, IntPredicate isKept) {
+    int words = 0;
+    for (int i = 2; i < idAt; i = end(request, i)) {
+      words += isKept.test(i) ? end(request, i) - i : 0;
+    }
+    return words;
+  }
+
+  private void nameOptions(
+      Effects effect, Request request, StreamValue stream, int idAt, IntPredicate isKept) {
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
       if (endsWithBlock() && request.is(i, "maxlen")) {
@@ -232,17 +252,10 @@ final class TrimOptions {
         } else {
           nameThreshold(effect, stream);
         }
-      } else if (!isOmitted(request, i)) {
+      } else if (isKept.test(i)) {
         effect.arguments(request, i, end);
       }
     }
-    if (idAt < request.argc()) {
-      effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
-    }
-  }
-
-  private boolean isOmitted(Request request, int i) {
-    return request.is(i, "limit") || (isFirstMark && i == producer - 1);
   }
 
   private void nameCheckedRange(Effects effect, boolean hasOperator) {

@@ -13,6 +13,7 @@ import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
 import io.hydrion.server.Backend;
+import io.hydrion.server.resp.MessageQueue.Message;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.OutputBufferLimiter;
@@ -36,13 +37,10 @@ import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.unix.UnixChannel;
 import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
-import java.util.Queue;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -60,7 +58,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
    * pipeline cannot keep the others waiting.
    *
    * Messages from other threads (publish, monitor, a served blocking command) are queued and
-   * written by the connection's own loop, so that they never split a reply.
+   * written by the connection's own loop, so that they never split a reply. A large one that
+   * other subscribers share stays in the queue, and is copied only as fast as the socket takes it.
+   * Whatever bypasses the queue calls writeMessages first, which copies the rest.
    *
    * Replies to writes are held until the append log has the changes, and so are all later replies,
    * which must stay in order; commands keep running until HELD_MAX bytes of replies are held.
@@ -87,23 +87,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** A client's commands do not run while this many bytes of its replies wait for the log. */
   private static final int HELD_MAX = 1024 * 1024;
 
-  /**
-   * A message from another thread, whether it is still wanted when its turn comes, and the log
-   * position and the replicas it waits for.
-   */
-  private record Message(
-      OwnedBytes bytes,
-      BooleanSupplier wanted,
-      long position,
-      @Nullable PendingReplies pendingReplies,
-      @Nullable Runnable sent) {}
-
   private final Backend backend;
   private final LoopContext loop;
   private final Channel channel;
   private final Session session;
-  private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
-  private final AtomicLong messageBytes = new AtomicLong();
+  private final MessageQueue messages = new MessageQueue();
   private final AtomicBoolean scheduled = new AtomicBoolean();
   private final QueryBuffer input;
   private long turnReplies;
@@ -189,7 +177,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     session.closeAfterReply();
     input.close();
-    messages.clear();
+    writeMessages(); // drops them
     if (order != null) {
       order.clear();
     }
@@ -688,6 +676,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (stalled && session.peer() == Session.Peer.NODE && channel.isWritable()) {
       execute(this::resumeStalled);
     }
+    if (channel.isWritable() && messages.peek() != null) {
+      scheduleMessages();
+    }
     Runnable task = onDrained;
     if (task != null && channel.isWritable()) {
       onDrained = null;
@@ -809,10 +800,14 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private void send(Message message) {
     if (session.isCutOff()) {
+      message.bytes().release();
       return;
     }
-    messageBytes.addAndGet(message.bytes.length()); // first: the count covers the whole queue
     messages.add(message);
+    scheduleMessages();
+  }
+
+  private void scheduleMessages() {
     if (scheduled.compareAndSet(false, true)) {
       execute(this::sendMessages);
     }
@@ -820,38 +815,61 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private void sendMessages() {
     scheduled.set(false);
-    writeMessages();
+    writeMessages(true);
     flush();
+  }
+
+  private void writeMessages() {
+    writeMessages(false);
   }
 
   /**
    * Writes the messages that have come so far. Those that come meanwhile have their own turn, or a
    * fast publisher would keep the loop here. Short ones share a buffer.
+   *
+   * @param mayWait whether a shared one may wait for the socket
    */
-  private void writeMessages() {
+  private void writeMessages(boolean mayWait) {
     ByteBuf batch = null;
-    long left = messageBytes.get();
-    for (Message message; left >= 0 && (message = messages.poll()) != null; ) {
-      int length = message.bytes.length();
-      left -= length;
-      messageBytes.addAndGet(-length);
-      if (!channel.isActive() || session.isCutOff() || !message.wanted.getAsBoolean()) {
+    long left = messages.bytes();
+    // A write may run listeners that come here too, so each one is followed by a new peek.
+    for (Message message; left >= 0 && (message = messages.peek()) != null; ) {
+      int length = message.bytes().length();
+      int written = messages.offset();
+      if (!channel.isActive()
+          || session.isCutOff()
+          || (written == 0 && !message.wanted().getAsBoolean())) {
+        left -= length;
+        messages.remove().release();
         continue;
       }
-      awaited = Math.max(awaited, message.position);
-      boolean isPlain = message.sent == null && message.pendingReplies == null;
+      awaited = Math.max(awaited, message.position());
+      boolean isPlain = message.sent() == null && message.pendingReplies() == null;
       if (batch != null && (!isPlain || length > batch.writableBytes())) {
         write(batch, channel.voidPromise());
         batch = null;
+        continue;
       }
+      if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
+        if (!channel.isWritable() && !messages.isLong()) {
+          checkOutput();
+          return;
+        } else if (channel.isWritable()
+            && messages.takePiece(channel.alloc()) instanceof ByteBuf piece) {
+          write(piece, channel.voidPromise());
+          continue;
+        }
+      }
+      left -= length;
       if (batch == null && isPlain && left > 0 && length < BATCH_BYTES / 2) {
         batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
       }
+      OwnedBytes bytes = messages.remove();
       if (batch != null) {
-        batch.writeBytes(message.bytes.array(), 0, length);
-        message.bytes.release();
+        batch.writeBytes(bytes.array(), 0, length);
+        bytes.release();
       } else {
-        write(wrap(message.bytes), promise(message.sent), message.pendingReplies);
+        write(wrap(bytes).skipBytes(written), promise(message.sent()), message.pendingReplies());
       }
     }
     if (batch != null) {
@@ -881,6 +899,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (gently) {
       execute(
           () -> {
+            writeMessages();
             session.closeAfterReply();
             finish();
           });
@@ -905,6 +924,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
             }
             closeIfEnded();
           } else if (session.isClosing()) { // decided by a command on another thread
+            writeMessages();
             finish();
           }
         });
@@ -915,8 +935,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
     ReplyQueue waiting = order;
     return (buffer == null ? 0 : buffer.totalPendingWriteBytes())
-        + messageBytes.get()
+        + messages.bytes()
         + (waiting == null ? 0 : waiting.bytes());
+  }
+
+  @Override
+  public long chargedBytes() {
+    return Math.max(0, pendingBytes() - messages.bytesOfOthers());
   }
 
   @Override

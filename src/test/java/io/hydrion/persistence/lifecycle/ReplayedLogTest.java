@@ -255,7 +255,7 @@ public class ReplayedLogTest {
   @ValueSource(
       strings = {
         "XADD x IDMP p a * f v; XADD x IDMP p b * f v",
-        "XADD x 1 f v; XADD x MAXLEN ~ 0 LIMIT 9 IDMPAUTO p * f v",
+        "XADD x 1 f v; XADD x NOMKSTREAM MAXLEN ~ 0 LIMIT 9 IDMPAUTO p * f v",
         "XADD x 1 f v; XCFGSET x IDMP-DURATION 500",
         "XADD x 1 f v; XCFGSET x IDMP-MAXSIZE 3",
         "XADD x 4000000000000 f v; XIDMPRECORD x p a 4000000000000",
@@ -525,10 +525,16 @@ public class ReplayedLogTest {
     return fields.toString();
   }
 
-  /** All but when consumers were seen: claims only tell when they were given something. */
+  /**
+   * All but when consumers were seen, since claims only tell when they were given something, and
+   * the count of blocks, since a trim that is logged as MINID may leave an empty one.
+   */
   private String stream(RawSocket socket, String key) throws IOException {
     String all = socket.call("XINFO", "STREAM", key, "FULL", "COUNT", "0");
-    String masked = isRewritten ? "(seen-time|active-time|radix-tree-[a-z]+)" : "([a-z]+-time)";
+    String masked =
+        isRewritten
+            ? "(seen-time|active-time|radix-tree-[a-z]+)"
+            : "([a-z]+-time|radix-tree-[a-z]+)";
     return all.replaceAll(masked + "\r\n:-?\\d+", "$1");
   }
 
