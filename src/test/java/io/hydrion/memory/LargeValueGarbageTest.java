@@ -42,6 +42,11 @@ import redis.clients.jedis.Jedis;
 class LargeValueGarbageTest {
   private static final int[] SIZES = {200_000, 1_500_000};
 
+  /**
+   * Less than another copy, and well above the 100 KB that an event's request takes at any size.
+   */
+  private static final double OVERHEAD = 0.8;
+
   @TempDir Path directory;
   private Hydrion server;
 
@@ -96,7 +101,8 @@ class LargeValueGarbageTest {
                     () -> Bytes.of(words[0]), Arrays.copyOfRange(words, 1, words.length));
               }
             };
-        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(copiesLeft + 0.5);
+        assertThat(copies(size, Allocations::byOtherThreads, round))
+            .isLessThan(copiesLeft + OVERHEAD);
       }
     }
   }
@@ -210,7 +216,7 @@ class LargeValueGarbageTest {
       String data = createStream("s" + size, size);
       String path = "/streams/s" + size + suffix;
       Executable round = () -> assertThat(request(method, path, body, data)).contains(part);
-      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1 + OVERHEAD);
     }
   }
 
@@ -225,7 +231,7 @@ class LargeValueGarbageTest {
           () ->
               assertThat(request("POST", "/v1/execute", body, value))
                   .isEqualTo("{\"results\":[\"\\n@\"]}");
-      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1 + OVERHEAD);
     }
   }
 
@@ -252,7 +258,7 @@ class LargeValueGarbageTest {
                   .contains("<data>", "grpc-status:0");
             }
           };
-      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
+      assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1 + OVERHEAD);
     }
   }
 
@@ -292,7 +298,7 @@ class LargeValueGarbageTest {
                                 .compose(HttpClientResponse::body))
                     .await();
 
-        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1.6);
+        assertThat(copies(size, Allocations::byOtherThreads, round)).isLessThan(1 + OVERHEAD);
         assertThat((List<?>) server.client().call("EVENT.INFO", stream))
             .element(1)
             .isEqualTo((long) Allocations.ROUNDS);
