@@ -170,8 +170,18 @@ public final class PubSub {
     for (Session session : List.copyOf(sessions.keySet())) {
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
-      unsubscribe(session, Kind.SHARD_CHANNEL, name, out);
-      session.output().send(out.toBytes());
+      Subscription last = detach(session, Kind.SHARD_CHANNEL, new ByteKey(name));
+      if (last != null) {
+        confirm(session, Kind.SHARD_CHANNEL, Kind.SHARD_CHANNEL.unsubscribed, name, out);
+        session
+            .output()
+            .send(
+                out.toBytes(),
+                () -> {
+                  last.end(); // only now, so that the messages ahead of the confirmation are sent
+                  return true;
+                });
+      }
     }
   }
 
@@ -186,12 +196,18 @@ public final class PubSub {
   }
 
   private void remove(Session session, Kind kind, ByteKey key) {
+    if (detach(session, kind, key) instanceof Subscription subscription) {
+      subscription.end();
+    }
+  }
+
+  /** Stops new messages; queued ones are still sent. Null if there is no such subscription. */
+  private @Nullable Subscription detach(Session session, Kind kind, ByteKey key) {
     synchronized (session) {
       Subscription subscription = own(session, kind).remove(key);
       if (subscription == null) {
-        return;
+        return null;
       }
-      subscription.end();
       session.countName(key, false);
       map(kind)
           .computeIfPresent(
@@ -204,6 +220,7 @@ public final class PubSub {
       if (!session.subscriptions().isSubscribed()) {
         subscribers.decrementAndGet();
       }
+      return subscription;
     }
   }
 

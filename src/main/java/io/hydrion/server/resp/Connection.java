@@ -228,6 +228,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
    */
   private void closeIfEnded() {
     if (ended && !unfinished) {
+      writeMessages();
       flush();
       if (!isHeld() && !isExpecting() && !awaitsOtherNode() && !session.awaitsDisk()) {
         channel.close();
@@ -853,6 +854,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
         if (!channel.isWritable() && !messages.isLong()) {
           checkOutput();
+          flush(); // one piece for each round of the loop would let publishers outrun it
+          if (channel.isWritable()) {
+            continue;
+          }
           return;
         } else if (channel.isWritable()
             && messages.takePiece(channel.alloc()) instanceof ByteBuf piece) {

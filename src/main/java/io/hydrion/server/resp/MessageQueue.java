@@ -1,6 +1,5 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.PendingReplies;
 import io.netty.buffer.ByteBuf;
@@ -33,10 +32,14 @@ final class MessageQueue {
   private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
   private final AtomicLong bytes = new AtomicLong();
   private int offset;
+  private volatile boolean hasHadShared;
 
   void add(Message message) {
     bytes.addAndGet(message.bytes.length()); // first: the count covers the whole queue
     messages.add(message);
+    if (message.bytes.owners() > 1) {
+      hasHadShared = true;
+    }
   }
 
   @Nullable Message peek() {
@@ -84,7 +87,7 @@ final class MessageQueue {
 
   /** The part of {@link #bytes} that the other owners of shared messages are charged for. */
   long bytesOfOthers() {
-    return bytes() < BufferPool.POOLED_MIN
+    return !hasHadShared
         ? 0
         : messages.stream()
             .limit(WAITING_MAX)

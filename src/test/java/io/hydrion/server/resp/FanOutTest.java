@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
@@ -102,6 +103,21 @@ class FanOutTest {
     expect(subscribers.get(1), message(large));
     for (int i = 0; i < 1000; i++) {
       expect(subscribers.get(1), message("m" + i));
+    }
+  }
+
+  @Test
+  void shardChannelThatMoves_deliversWhatWasPublishedBefore() throws IOException {
+    try (RawSocket one = new RawSocket(server.port());
+        RawSocket other = new RawSocket(server.port())) {
+      one.call("SSUBSCRIBE", "c");
+      other.call("SSUBSCRIBE", "c");
+      server.client().call("SPUBLISH", "c", large);
+      server.client().call("SPUBLISH", "c", "next");
+      TestServers.backend(server).context().pubSub().unsubscribeShardChannel(Bytes.of("c"));
+      assertThat(one.reply(WAIT_MILLIS)).hasSizeGreaterThan(large.length());
+      assertThat(one.reply(WAIT_MILLIS)).endsWith("next\r\n");
+      assertThat(one.reply(WAIT_MILLIS)).contains("sunsubscribe");
     }
   }
 
