@@ -11,6 +11,7 @@ import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * locks, and the counters. Belongs to that thread; others only read the counters.
  */
 public final class Worker implements MessageSender {
+  /** A receiver with more unsent bytes slows the publishers of large messages. */
+  private static final int BACKLOG_BYTES = 1 << 20;
+
   /** How often to call {@link #forgetValues} for an idle worker. */
   public static final long FORGET_MILLIS = 1000;
 
@@ -444,6 +448,10 @@ public final class Worker implements MessageSender {
   public void deliver(Session to, OwnedBytes bytes, BooleanSupplier wanted) {
     if (to != current) {
       to.output().send(bytes, wanted);
+      if (bytes.isPooled() && current != null && to.output().pendingBytes() > BACKLOG_BYTES) {
+        // Backpressure: the reply waits for the receiver's thread, but never for its socket.
+        current.output().flushAfter(CompletableFuture.runAsync(() -> {}, to.output()::execute));
+      }
     } else if (isNested() || holdsMessages) {
       ownMessages.add(bytes);
     } else {

@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.session.ClientOutput;
+import io.hydrion.session.Session;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -15,6 +17,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -39,7 +43,7 @@ class FanOutTest {
 
   @BeforeEach
   void start(@TempDir Path directory) {
-    server = Hydrion.start(Config.builder().port(0).dir(directory).build());
+    server = Hydrion.start(Config.builder().port(0).dir(directory).set("io-threads", "2").build());
     publisher = new Jedis("127.0.0.1", server.port(), WAIT_MILLIS);
   }
 
@@ -119,6 +123,42 @@ class FanOutTest {
       assertThat(one.reply(WAIT_MILLIS)).endsWith("next\r\n");
       assertThat(one.reply(WAIT_MILLIS)).contains("sunsubscribe");
     }
+  }
+
+  @Test
+  void publisher_waitsForABusyLoop_notForItsSockets() throws IOException {
+    subscribe(4);
+    CompletableFuture<Void> isFree = new CompletableFuture<>();
+    try (RawSocket socket = new RawSocket(server.port())) {
+      socket.call("CLIENT", "SETNAME", "fast");
+      ClientOutput own = outputOf(each -> each.labels().name().equals("fast"));
+      ClientOutput busy =
+          outputOf(
+              each ->
+                  each.subscriptions().isSubscribed()
+                      && each.output().ioThread() != own.ioThread());
+      busy.execute(isFree::join);
+      socket.send("PUBLISH", "c", large);
+      await()
+          .atMost(Duration.ofMillis(WAIT_MILLIS))
+          .until(() -> busy.pendingBytes() > large.length());
+      for (int round = 0; round < 3; round++) {
+        CompletableFuture.runAsync(() -> {}, own::execute).join();
+      }
+      assertThat(socket.reply(0)).isNull();
+      isFree.complete(null);
+      assertThat(socket.reply(WAIT_MILLIS)).isEqualTo(":4\r\n");
+    } finally {
+      isFree.complete(null);
+    }
+  }
+
+  private ClientOutput outputOf(Predicate<Session> wanted) {
+    return TestServers.backend(server).context().sessions().all().stream()
+        .filter(wanted)
+        .findAny()
+        .orElseThrow()
+        .output();
   }
 
   @Test
