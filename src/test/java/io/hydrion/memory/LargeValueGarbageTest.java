@@ -102,7 +102,7 @@ class LargeValueGarbageTest {
               }
             };
         assertThat(copies(size, Allocations::byOtherThreads, round))
-            .isLessThan(copiesLeft + OVERHEAD);
+            .isLessThan(copiesLeft + (commands.startsWith("EVENT") ? OVERHEAD : 0.5));
       }
     }
   }
