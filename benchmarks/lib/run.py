@@ -9,61 +9,8 @@ import fnmatch
 import time
 
 from cases import SUITES
-from common import Load, Server, alternate, commands, cores, fail, median, need_tools, rate_text, report, say, spread, table
-
-WARM_BURSTS = 8
-
-
-class Sample:
-    def __init__(self, server, case, ops, core):
-        if case.each:
-            case.each(server, ops)
-        ticks, cpu_ns, start_s = server.ticks(), server.cpu_ns(), time.monotonic()
-        x = Load(server, case.args, ops, case.keys, case.pipeline, core=core).finish()
-        self.us = (server.cpu_ns() - cpu_ns) / ops / 1000
-        self.user = server.user_share(ticks)
-        self.seconds = time.monotonic() - start_s
-        self.rate, self.p50, self.p99, self.p999 = x.rate, x.p50_ms, x.p99_ms, x.p999_ms
-
-
-def warm(server, case, seconds, core):
-    """Runs the case until the CPU per operation settles; returns the operations for one measurement."""
-    ops, last, burst_s = case.operations(case.first_ops), None, min(1.0, seconds)
-    for burst in range(WARM_BURSTS):
-        s = Sample(server, case, ops, core)
-        settled = last is not None and s.seconds > 0.5 * burst_s and abs(s.us / last - 1) < 0.05
-        last, ops = s.us, case.operations(s.rate * burst_s)
-        if settled and burst >= 2:
-            break
-    return case.operations(s.rate * seconds)
-
-
-def measure(cases, start, rounds, first_round, seconds, samples, tls):
-    """One launch of both servers: all cases, some rounds of each. Adds to `samples`, by case name and
-    server name; returns what is to be known of both servers."""
-    server_core, load_core = cores()[:2]
-    # Who starts first gets the better memory at times.
-    names = ["redis", "hydrion"] if first_round % 2 == 0 else ["hydrion", "redis"]
-    with (Server(names[0], start[names[0]], server_core, tls=tls) as one,
-          Server(names[1], start[names[1]], server_core, tls=tls) as two):
-        by_name = {one.name: one, two.name: two}
-        for case in cases:
-            for s in (one, two):
-                if case.once:
-                    case.once(s)
-            ops = {s: warm(s, case, seconds, load_core) for s in (one, two)}
-            mine = samples.setdefault(case.name, {"redis": [], "hydrion": []})
-            for r in range(first_round, first_round + rounds):
-                for name in alternate(["redis", "hydrion"], r):
-                    s = by_name[name]
-                    mine[name].append(Sample(s, case, ops[s], load_core))
-            x, h = ([median([x.us for x in mine[n][-rounds:]]) for n in ("redis", "hydrion")])
-            say(f"{case.name:20} A {x:8.2f} µs   B {h:8.2f} µs   ratio {spread(ratios(mine)[-rounds:])}")
-        return by_name["redis"], by_name["hydrion"]
-
-
-def ratios(samples):
-    return [h.us / r.us for r, h in zip(samples["redis"], samples["hydrion"])]
+from common import commands, cores, fail, median, need_tools, rate_text, report, say, spread, table
+from paired import measure, ratios
 
 
 def main():

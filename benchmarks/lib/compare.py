@@ -1,0 +1,81 @@
+"""benchmarks/compare: CPU per operation of this checkout beside an earlier commit.
+
+It builds both, and measures them as benchmarks/run measures Hydrion and Redis. A ratio above 1 means that
+the checkout, with its uncommitted changes, is slower. The commit's build is kept in target/compare."""
+import argparse
+import fnmatch
+import os
+import shutil
+import subprocess
+
+from cases import SUITES
+from common import ROOT, fail, median, need_tools, report, say, spread, table
+from paired import measure, ratios
+
+DEFAULT_CASES = ["?et-p16", "?et-p64"]
+
+
+def export(commit):
+    """The folder with the files of a commit, named by its hash."""
+    found = subprocess.run(["git", "-C", ROOT, "rev-parse", "--quiet", "--verify", "--short=12", commit + "^{commit}"],
+                           capture_output=True, text=True)
+    if found.returncode != 0:
+        fail(f"no commit {commit} here; a shallow clone needs: git fetch --unshallow")
+    folder = ROOT / "target" / "compare" / found.stdout.strip()
+    if not folder.exists():
+        partial = folder.with_suffix(".partial")
+        shutil.rmtree(partial, ignore_errors=True)
+        partial.mkdir(parents=True)
+        files = subprocess.run(["git", "-C", ROOT, "archive", folder.name], check=True, stdout=subprocess.PIPE).stdout
+        subprocess.run(["tar", "-x", "-C", partial], input=files, check=True)
+        partial.rename(folder)
+    return folder
+
+
+def build(folder):
+    """Builds the server in a folder by its own launcher; returns the command that starts it."""
+    if subprocess.run([folder / "hydrion", "build"]).returncode != 0:
+        fail(f"cannot build {folder}")
+    return [str(folder / "hydrion"), "server"]
+
+
+def main():
+    p = argparse.ArgumentParser(prog="benchmarks/compare", description=__doc__)
+    p.add_argument("commit", help="what to compare with, such as HEAD~1")
+    p.add_argument("pattern", nargs="*", help="cases of benchmarks/run --list (default: pipelined GET and SET; of another suite, all)")
+    p.add_argument("--suite", choices=SUITES, default="core", help="where the cases are from (core)")
+    p.add_argument("--launches", type=int, default=9, help="how often both servers are started anew (9)")
+    p.add_argument("--rounds", type=int, default=3, help="rounds of each launch (3)")
+    p.add_argument("--seconds", type=float, default=1, help="length of one measurement (1)")
+    p.add_argument("--max-loss", type=float, metavar="PERCENT", help="end with 1 if a case costs more CPU by more than this")
+    p.add_argument("--out", help="also write the report there")
+    a = p.parse_intermixed_args()
+    if min(a.launches, a.rounds, a.seconds) <= 0:
+        p.error("--launches, --rounds and --seconds must be positive")
+    patterns = a.pattern or (DEFAULT_CASES if a.suite == "core" else ["*"])
+    if unknown := [t for t in patterns if not any(fnmatch.fnmatch(c.name, t) for c in SUITES[a.suite])]:
+        fail(f"no case {', '.join(unknown)}; benchmarks/run --list --suite {a.suite} prints them")
+    cases = [c for c in SUITES[a.suite] if any(fnmatch.fnmatch(c.name, t) for t in patterns)]
+    need_tools("redis-benchmark", "redis-cli")
+    before = export(a.commit)
+    start, samples = {"before": build(before), "now": build(ROOT)}, {}
+    os.environ["HYDRION_HTTP_PORT"] = "0"  # else only the first to start would have one
+    say(f"{len(cases)} cases, {a.launches} launches of A ({before.name}) and B (this checkout)")
+    for launch in range(a.launches):
+        servers = measure(cases, start, a.rounds, launch * a.rounds, a.seconds, samples, a.suite == "tls")
+    rows, losses = [], []
+    for case in cases:
+        mine = samples[case.name]
+        loss = (median(ratios(mine)) - 1) * 100
+        rows.append([case.name, *(f"{median([x.us for x in mine[name]]):.3f}" for name in start), spread(ratios(mine), "%.3f"), f"{loss:+.1f} %"])
+        if a.max_loss is not None and loss > a.max_loss:
+            losses.append(case.name)
+    body = (f"{a.launches} launches of both servers, each with {a.rounds} interleaved rounds of {a.seconds:g} s. Medians;"
+            " the ratio is paired by round: median (min–max).\n\n"
+            + table(["case", f"{before.name}: µs/op", "this checkout: µs/op", "CPU ratio", "change"], rows))
+    report(f"CPU per operation beside commit {before.name}", servers, body, a.out)
+    if losses:
+        fail(f"more than {a.max_loss:g} % slower: {', '.join(losses)}")
+
+
+main()
