@@ -4,7 +4,7 @@ ARG KERNELS=archive
 FROM maven:3.9-eclipse-temurin-25 AS archive
 WORKDIR /src
 COPY . .
-RUN --mount=type=cache,target=/root/.m2 mvn -B -ntp -q -Dquick -Prelease package \
+RUN --mount=type=cache,target=/root/.m2 mvn -B -ntp -q -f release package -Parchive \
  && mkdir /opt/hydrion && tar -xzf target/hydrion-*.tar.gz -C /opt/hydrion --strip-components 1
 
 FROM nvidia/cuda:13.0.1-devel-ubuntu22.04 AS cuda

@@ -1,13 +1,16 @@
 <?xml version="1.0" encoding="UTF-8"?>
+<!--
+  The server and its tests. `mvn verify` builds target/hydrion.jar and runs the first tier of tests.
+  release/ builds the library and the archive, benchmarks/ the JMH benchmarks; see CONTRIBUTING.md.
+-->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
   <groupId>io.hydrion</groupId>
-  <artifactId>hydrion</artifactId>
+  <artifactId>hydrion-server</artifactId>
   <version>0.1.0</version>
-  <packaging>jar</packaging>
   <name>Hydrion</name>
   <description>A Redis-compatible cache server for the JVM, standalone or embedded</description>
   <licenses>
@@ -18,105 +21,40 @@
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
-    <!-- The time of every file in a jar or archive, so that two builds give the same bytes. -->
+    <!-- The time of every file in the jar, so that two builds give the same bytes. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- The library runs on Java 21 and later; src/main/java25 and the tests have what 25 brings. -->
     <maven.compiler.release>21</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
 
-    <netty.version>4.2.18.Final</netty.version>
-    <vertx.version>5.0.7</vertx.version>
-    <preact.version>10.28.0</preact.version>
-    <htm.version>3.1.1</htm.version>
-    <uplot.version>1.6.30</uplot.version>
-    <protobuf.version>4.33.2</protobuf.version>
-    <hash4j.version>0.31.0</hash4j.version>
-    <fastutil.version>8.5.18</fastutil.version>
-    <jackson.version>2.21.8</jackson.version>
-    <picocli.version>4.7.7</picocli.version>
-    <jline.version>4.6.0</jline.version>
-    <log4j.version>2.26.1</log4j.version>
-    <slf4j.version>2.0.18</slf4j.version>
-    <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <!-- Versions that are named more than once, here or in version.properties -->
     <arrow.version>19.0.0</arrow.version>
-    <caffeine.version>3.2.2</caffeine.version>
-    <re2j.version>1.8</re2j.version>
-    <cuda.version>13.1-9.19-1.5.13</cuda.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
-    <hardwood.version>1.0.1.Final</hardwood.version>
-    <snappy.version>1.1.10.12</snappy.version>
-    <lz4.version>1.13.0</lz4.version>
-    <zstd.version>1.5.7-28</zstd.version>
     <brotli4j.version>1.24.0</brotli4j.version>
-    <scalecube.version>2.7.10</scalecube.version>
-    <ratis.version>3.3.0</ratis.version>
-    <spring.version>6.2.19</spring.version>
-    <jspecify.version>1.0.1</jspecify.version>
-    <errorprone.version>2.50.0</errorprone.version>
-    <nullaway.version>0.14.3</nullaway.version>
-    <google-java-format.version>1.37.0</google-java-format.version>
-
-    <junit.version>6.1.3</junit.version>
-    <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
-    <jedis.version>8.0.2</jedis.version>
-    <lettuce.version>7.7.0.RELEASE</lettuce.version>
-    <jazzer.version>0.30.0</jazzer.version>
-    <lincheck.version>3.7</lincheck.version>
-    <archunit.version>1.5.0</archunit.version>
-    <redis-replicator.version>3.11.0</redis-replicator.version>
-    <selenium.version>4.53.0</selenium.version>
-    <jmh.version>1.37</jmh.version>
     <calcite.version>1.42.0</calcite.version>
-    <duckdb.version>2.0.0.1</duckdb.version>
-    <tpch.version>1.4</tpch.version>
+    <cuda.version>13.1-9.19-1.5.13</cuda.version>
+    <errorprone.version>2.50.0</errorprone.version>
+    <jline.version>4.6.0</jline.version>
+    <lz4.version>1.13.0</lz4.version>
+    <protobuf.version>4.33.2</protobuf.version>
+    <ratis.version>3.3.0</ratis.version>
+    <rocksdb.version>11.8.1</rocksdb.version>
+    <snappy.version>1.1.10.12</snappy.version>
+    <spring.version>6.2.19</spring.version>
+    <vertx.version>5.0.7</vertx.version>
+    <zstd.version>1.5.7-28</zstd.version>
 
-    <!-- Unchecked classes stay apart: the compiler does not look again at what is up to date. -->
-    <main.classes>${project.build.directory}/classes</main.classes>
-    <!-- Where mvn install builds the library; the profile `release` adds sources and Javadoc. -->
-    <library>${project.build.directory}/library</library>
-    <library.sources/>
-    <library.javadoc/>
-    <!-- The profile `bench` points these two at the JMH sources. -->
-    <test.sources>src/test/java</test.sources>
-    <test.classes>${project.build.directory}/test-classes</test.classes>
-    <!-- Set by JaCoCo before the tests run, empty where it is switched off. -->
-    <jacoco.argLine/>
-    <!-- The enforcer skips optional libraries; mvn -Doptional=false validate checks them too. -->
-    <optional>true</optional>
     <!-- The groups of the jars that stay off the class path until DeferredJars adds them. -->
     <deferred.groups>
       org.rocksdb,org.bytedeco,org.apache.ratis,io.scalecube,io.projectreactor,org.apache.calcite,org.codehaus.janino,org.apache.commons,org.apache.httpcomponents,org.locationtech,com.yahoo.datasketches,com.jayway.jsonpath,net.minidev,org.jooq,dev.hardwood,org.xerial.snappy,org.webjars,org.mvnpm
     </deferred.groups>
-    <!-- The tag of the tests that only the profile `long-tests` runs. -->
-    <test.excluded>long</test.excluded>
-    <!-- How many at the same time; see the profile `parallel-tests`. -->
-    <test.jvms>1</test.jvms>
-    <!-- As the launcher starts the product, and what Lincheck and Jazzer need besides. Calcite's own
-         assertions are off, as there: some fail on plans that are right. -->
-    <test.jvm>
-      -Xmx3g -XX:+UseCompactObjectHeaders -Xlog:disable -Xlog:all=error:stderr
-      --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
-      --add-opens=java.base/java.nio=ALL-UNNAMED -da:org.apache.calcite... -Dhydrion.hash.seed=20240229
-    </test.jvm>
-    <test.jvm.instrumented>
-      -Xshare:off -XX:+EnableDynamicAgentLoading
-      --add-opens=java.base/java.lang=ALL-UNNAMED
-      --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED
-      --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
-    </test.jvm.instrumented>
-    <!-- Replaying inputs needs no instrumentation; see the profile `fuzz`. -->
-    <test.jazzer>-Djazzer.hooks=false</test.jazzer>
-    <format.command>
-      --add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED
-      --add-exports=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED
-      --add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED
-      --add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED
-      --add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED
-      --add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED
-      -XX:TieredStopAtLevel=1 -XX:+UseParallelGC -jar target/format/google-java-format.jar
-    </format.command>
+
+    <!-- Which tests run, as a tag expression of JUnit. Those of the first tier have no tag. -->
+    <groups>none()</groups>
+    <forkCount>2</forkCount>
+    <!-- More flags for the tests' JVMs. Short tests end before optimizing them would pay. -->
+    <test.jvm>-XX:TieredStopAtLevel=1</test.jvm>
+    <!-- JaCoCo puts its agent here. -->
+    <argLine/>
   </properties>
 
   <dependencyManagement>
@@ -124,24 +62,32 @@
       <dependency>
         <groupId>io.netty</groupId>
         <artifactId>netty-bom</artifactId>
-        <version>${netty.version}</version>
+        <version>4.2.18.Final</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
-        <version>${jackson.version}</version>
+        <version>2.21.8</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>org.apache.logging.log4j</groupId>
         <artifactId>log4j-bom</artifactId>
-        <version>${log4j.version}</version>
+        <version>2.26.1</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <dependency>
+        <groupId>org.junit</groupId>
+        <artifactId>junit-bom</artifactId>
+        <version>6.1.3</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- What several libraries use, in the newest version that any of them needs -->
       <dependency>
         <groupId>com.google.protobuf</groupId>
         <artifactId>protobuf-bom</artifactId>
@@ -149,7 +95,6 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- What several libraries use, in the newest version that any of them needs -->
       <dependency>
         <groupId>com.google.guava</groupId>
         <artifactId>guava</artifactId>
@@ -163,32 +108,34 @@
       <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
-        <version>${slf4j.version}</version>
+        <version>2.0.18</version>
+      </dependency>
+      <!-- The tests' libraries need these newer. Without a line here, release/ would get other versions. -->
+      <dependency>
+        <groupId>org.ow2.asm</groupId>
+        <artifactId>asm</artifactId>
+        <version>9.9.1</version>
       </dependency>
       <dependency>
-        <groupId>org.junit</groupId>
-        <artifactId>junit-bom</artifactId>
-        <version>${junit.version}</version>
-        <type>pom</type>
-        <scope>import</scope>
+        <groupId>com.google.code.gson</groupId>
+        <artifactId>gson</artifactId>
+        <version>2.14.0</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-pool2</artifactId>
+        <version>2.13.1</version>
+      </dependency>
+      <dependency>
+        <groupId>io.projectreactor</groupId>
+        <artifactId>reactor-core</artifactId>
+        <version>3.7.8</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
 
   <dependencies>
     <!-- Network -->
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-common</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-transport</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-buffer</artifactId>
-    </dependency>
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-handler</artifactId>
@@ -204,10 +151,6 @@
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-transport-classes-io_uring</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-transport-native-unix-common</artifactId>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>
@@ -233,39 +176,21 @@
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-tcnative-classes</artifactId>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-tcnative-boringssl-static</artifactId>
       <classifier>linux-x86_64</classifier>
-      <optional>${optional}</optional>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-tcnative-boringssl-static</artifactId>
       <classifier>linux-aarch_64</classifier>
-      <optional>${optional}</optional>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
 
-    <!-- HTTP -->
-    <dependency>
-      <groupId>io.vertx</groupId>
-      <artifactId>vertx-core</artifactId>
-      <version>${vertx.version}</version>
-    </dependency>
+    <!-- HTTP and gRPC, and the console's scripts -->
     <dependency>
       <groupId>io.vertx</groupId>
       <artifactId>vertx-web</artifactId>
@@ -295,41 +220,45 @@
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
     </dependency>
-
-    <!-- The console's scripts: opened when a browser first asks for them -->
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>preact</artifactId>
-      <version>${preact.version}</version>
+      <version>10.28.0</version>
       <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>org.mvnpm</groupId>
       <artifactId>htm</artifactId>
-      <version>${htm.version}</version>
+      <version>3.1.1</version>
       <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>org.webjars.npm</groupId>
       <artifactId>uplot</artifactId>
-      <version>${uplot.version}</version>
+      <version>1.6.30</version>
       <scope>runtime</scope>
     </dependency>
 
-    <!-- Collections, configuration, logs, figures -->
+    <!-- Collections, configuration, logs, the command line -->
     <dependency>
       <groupId>it.unimi.dsi</groupId>
       <artifactId>fastutil-core</artifactId>
-      <version>${fastutil.version}</version>
+      <version>8.5.18</version>
+    </dependency>
+    <dependency>
+      <groupId>com.github.ben-manes.caffeine</groupId>
+      <artifactId>caffeine</artifactId>
+      <version>3.2.2</version>
     </dependency>
     <dependency>
       <groupId>com.dynatrace.hash4j</groupId>
       <artifactId>hash4j</artifactId>
-      <version>${hash4j.version}</version>
+      <version>0.31.0</version>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
-      <artifactId>jackson-core</artifactId>
+      <groupId>org.hdrhistogram</groupId>
+      <artifactId>HdrHistogram</artifactId>
+      <version>2.2.2</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
@@ -340,183 +269,138 @@
       <artifactId>jackson-dataformat-yaml</artifactId>
     </dependency>
     <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
-      <version>${picocli.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.logging.log4j</groupId>
-      <artifactId>log4j-api</artifactId>
-    </dependency>
-    <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-core</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-layout-template-json</artifactId>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
-      <groupId>org.hdrhistogram</groupId>
-      <artifactId>HdrHistogram</artifactId>
-      <version>${hdrhistogram.version}</version>
+      <groupId>org.apache.logging.log4j</groupId>
+      <artifactId>log4j-slf4j2-impl</artifactId>
     </dependency>
-
-    <!-- The prompt of hydrion cli -->
+    <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
+      <version>4.7.7</version>
+    </dependency>
     <dependency>
       <groupId>org.jline</groupId>
       <artifactId>jline-reader</artifactId>
       <version>${jline.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.jline</groupId>
       <artifactId>jline-terminal-ffm</artifactId>
       <version>${jline.version}</version>
       <scope>runtime</scope>
-      <optional>${optional}</optional>
     </dependency>
 
-    <!-- The messages of Arrow's IPC format -->
+    <!-- Tables: Arrow and Parquet files, regular expressions, SQL, the GPU -->
     <dependency>
       <groupId>org.apache.arrow</groupId>
       <artifactId>arrow-format</artifactId>
       <version>${arrow.version}</version>
     </dependency>
-
-    <!-- Parquet files: loaded with the first one -->
     <dependency>
       <groupId>dev.hardwood</groupId>
       <artifactId>hardwood-core</artifactId>
-      <version>${hardwood.version}</version>
+      <version>1.0.1.Final</version>
     </dependency>
     <dependency>
-      <groupId>org.xerial.snappy</groupId>
-      <artifactId>snappy-java</artifactId>
-      <version>${snappy.version}</version>
-      <optional>${optional}</optional>
+      <groupId>com.google.re2j</groupId>
+      <artifactId>re2j</artifactId>
+      <version>1.8</version>
     </dependency>
-    <!-- SQL for tables: loaded with the first TABLE.SQL. Applications that want it add it themselves. -->
     <dependency>
       <groupId>org.apache.calcite</groupId>
       <artifactId>calcite-core</artifactId>
       <version>${calcite.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <!-- Its parser with few reserved words: columns are often called date, value or year. -->
     <dependency>
       <groupId>org.apache.calcite</groupId>
       <artifactId>calcite-babel</artifactId>
       <version>${calcite.version}</version>
-      <optional>${optional}</optional>
     </dependency>
-
-    <!-- CUDA's driver API: loaded when a query could first use a GPU -->
     <dependency>
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
       <classifier>linux-x86_64</classifier>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
       <classifier>linux-arm64</classifier>
-      <optional>${optional}</optional>
-    </dependency>
-    <!-- Caches: what lies on a GPU, SQL plans, open files -->
-    <dependency>
-      <groupId>com.github.ben-manes.caffeine</groupId>
-      <artifactId>caffeine</artifactId>
-      <version>${caffeine.version}</version>
     </dependency>
 
-    <!-- Regular expressions in queries of tables -->
-    <dependency>
-      <groupId>com.google.re2j</groupId>
-      <artifactId>re2j</artifactId>
-      <version>${re2j.version}</version>
-    </dependency>
-
-    <!-- Stores with ENGINE hybrid or disk -->
+    <!-- The disk tier, and compression -->
     <dependency>
       <groupId>org.rocksdb</groupId>
       <artifactId>rocksdbjni</artifactId>
       <version>${rocksdb.version}</version>
-      <optional>${optional}</optional>
     </dependency>
-
-    <!-- CODEC.ENCODE and CODEC.DECODE, and stores with COMPRESSION -->
+    <dependency>
+      <groupId>org.xerial.snappy</groupId>
+      <artifactId>snappy-java</artifactId>
+      <version>${snappy.version}</version>
+    </dependency>
     <dependency>
       <groupId>at.yawk.lz4</groupId>
       <artifactId>lz4-java</artifactId>
       <version>${lz4.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>
       <version>${zstd.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>brotli4j</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>native-linux-x86_64</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>native-linux-aarch64</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>${optional}</optional>
     </dependency>
 
-    <!-- Clusters: applications that embed a server without one do not get these 23 MB -->
+    <!-- Clusters: gossip and Raft -->
     <dependency>
       <groupId>io.scalecube</groupId>
       <artifactId>scalecube-cluster</artifactId>
-      <version>${scalecube.version}</version>
-      <optional>${optional}</optional>
+      <version>2.7.10</version>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-server</artifactId>
       <version>${ratis.version}</version>
-      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-metrics-default</artifactId>
       <version>${ratis.version}</version>
-      <optional>${optional}</optional>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.logging.log4j</groupId>
-      <artifactId>log4j-slf4j2-impl</artifactId>
-      <optional>${optional}</optional>
     </dependency>
 
-    <!-- Annotations, and the APIs that the JUnit extension in the main jar is written to -->
+    <!-- Annotations, and the APIs that @HydrionTest is written to -->
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
-      <version>${jspecify.version}</version>
+      <version>1.0.1</version>
     </dependency>
     <dependency>
       <groupId>com.google.errorprone</groupId>
@@ -527,55 +411,18 @@
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
-      <optional>${optional}</optional>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework</groupId>
-      <artifactId>spring-beans</artifactId>
-      <version>${spring.version}</version>
-      <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-context</artifactId>
       <version>${spring.version}</version>
       <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework</groupId>
-      <artifactId>spring-core</artifactId>
-      <version>${spring.version}</version>
-      <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-test</artifactId>
       <version>${spring.version}</version>
       <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
 
     <!-- Tests -->
@@ -585,51 +432,56 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-launcher</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.assertj</groupId>
       <artifactId>assertj-core</artifactId>
-      <version>${assertj.version}</version>
+      <version>3.27.7</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.awaitility</groupId>
       <artifactId>awaitility</artifactId>
-      <version>${awaitility.version}</version>
+      <version>4.3.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>
-      <version>${jedis.version}</version>
+      <version>8.0.2</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.lettuce</groupId>
       <artifactId>lettuce-core</artifactId>
-      <version>${lettuce.version}</version>
+      <version>7.7.0.RELEASE</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.code-intelligence</groupId>
       <artifactId>jazzer-junit</artifactId>
-      <version>${jazzer.version}</version>
+      <version>0.30.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.lincheck</groupId>
       <artifactId>lincheck</artifactId>
-      <version>${lincheck.version}</version>
+      <version>3.7</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit</artifactId>
-      <version>${archunit.version}</version>
+      <version>1.5.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.moilioncircle</groupId>
       <artifactId>redis-replicator</artifactId>
-      <version>${redis-replicator.version}</version>
+      <version>3.11.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -647,59 +499,50 @@
     <dependency>
       <groupId>org.duckdb</groupId>
       <artifactId>duckdb_jdbc</artifactId>
-      <version>${duckdb.version}</version>
+      <version>2.0.0.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>io.trino.tpch</groupId>
       <artifactId>tpch</artifactId>
-      <version>${tpch.version}</version>
+      <version>1.4</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.seleniumhq.selenium</groupId>
       <artifactId>selenium-chrome-driver</artifactId>
-      <version>${selenium.version}</version>
+      <version>4.53.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
 
   <build>
+    <finalName>hydrion</finalName>
     <resources>
       <resource>
         <directory>src/main/resources</directory>
+        <excludes><exclude>**/console/**</exclude></excludes>
         <filtering>true</filtering>
-        <excludes>
-          <exclude>**/console/**</exclude>
-        </excludes>
       </resource>
       <!-- JavaScript's templates look like Maven's properties. -->
       <resource>
         <directory>src/main/resources</directory>
-        <includes>
-          <include>**/console/**</include>
-        </includes>
+        <includes><include>**/console/**</include></includes>
       </resource>
     </resources>
-    <finalName>hydrion</finalName>
-    <outputDirectory>${main.classes}</outputDirectory>
-    <testSourceDirectory>${test.sources}</testSourceDirectory>
-    <testOutputDirectory>${test.classes}</testOutputDirectory>
     <plugins>
+      <!-- Finds a JDK 25, whichever Java runs Maven. -->
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
         <version>3.3.0</version>
         <executions>
           <execution>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
+            <goals><goal>select-jdk-toolchain</goal></goals>
+            <configuration>
+              <version>[25,26)</version>
+            </configuration>
           </execution>
         </executions>
-        <configuration>
-          <version>[25,26)</version>
-        </configuration>
       </plugin>
       <plugin>
         <groupId>io.github.ascopes</groupId>
@@ -707,58 +550,31 @@
         <version>3.10.3</version>
         <executions>
           <execution>
-            <goals>
-              <goal>generate</goal>
-            </goals>
+            <goals><goal>generate</goal></goals>
           </execution>
         </executions>
         <configuration>
           <protocVersion>${protobuf.version}</protocVersion>
-          <sourceDirectories>
-            <sourceDirectory>src/main/proto</sourceDirectory>
-          </sourceDirectories>
-          <failOnMissingSources>false</failOnMissingSources>
+          <sourceDirectories><sourceDirectory>src/main/proto</sourceDirectory></sourceDirectories>
           <ignoreProjectDependencies>true</ignoreProjectDependencies>
         </configuration>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-clean-plugin</artifactId>
-        <version>3.5.0</version>
-        <executions>
-          <!-- Every jar in lib/deferred is loaded, so none of an earlier build may stay. -->
-          <execution>
-            <id>stale-jars</id>
-            <phase>prepare-package</phase>
-            <goals>
-              <goal>clean</goal>
-            </goals>
-            <configuration>
-              <excludeDefaultDirectories>true</excludeDefaultDirectories>
-              <filesets>
-                <fileset>
-                  <directory>${project.build.directory}/lib</directory>
-                </fileset>
-              </filesets>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
+        <configuration>
+          <propertiesEncoding>UTF-8</propertiesEncoding>
+        </configuration>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
         <configuration>
           <fork>true</fork>
           <parameters>true</parameters>
-          <showWarnings>true</showWarnings>
+          <failOnWarning>true</failOnWarning>
           <compilerArgs>
-            <arg>-Xlint:all,-classfile,-options,-processing,-serial,-this-escape</arg>
+            <arg>-Xlint:all,-classfile,-options,-path,-processing,-serial,-this-escape,-try</arg>
             <!-- Else the JVM makes a class for each kind of concatenation when it is first needed. -->
             <arg>-XDstringConcat=inline</arg>
             <!-- The compiler ends before optimizing it would pay. -->
@@ -770,94 +586,41 @@
           <!-- Classes that replace those of src/main/java on Java 25 and later. -->
           <execution>
             <id>compile-java25</id>
-            <phase>compile</phase>
-            <goals>
-              <goal>compile</goal>
-            </goals>
+            <goals><goal>compile</goal></goals>
             <configuration>
               <release>25</release>
               <multiReleaseOutput>true</multiReleaseOutput>
-              <compileSourceRoots>
-                <compileSourceRoot>${project.basedir}/src/main/java25</compileSourceRoot>
-              </compileSourceRoots>
+              <compileSourceRoots><root>${project.basedir}/src/main/java25</root></compileSourceRoots>
             </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.6.0</version>
+        <version>3.6.1</version>
         <configuration>
-          <includes>
-            <include>**/*Test.java</include>
-          </includes>
-          <enableAssertions>true</enableAssertions>
-          <trimStackTrace>false</trimStackTrace>
-          <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
+          <includes><include>**/*Test.java</include></includes>
+          <runOrder>alphabetical</runOrder>
+          <failIfNoTests>true</failIfNoTests>
+          <!-- No line for each class; FailureLog shows what a test printed if it fails. -->
+          <statelessTestsetInfoReporter><disable>true</disable></statelessTestsetInfoReporter>
           <!-- In a folder nobody looks for versions: those of Java 25 come first, as from the jar. -->
-          <classesDirectory>${main.classes}/META-INF/versions/25</classesDirectory>
+          <classesDirectory>${project.build.outputDirectory}/META-INF/versions/25</classesDirectory>
           <additionalClasspathElements>
-            <additionalClasspathElement>${main.classes}</additionalClasspathElement>
+            <element>${project.build.outputDirectory}</element>
           </additionalClasspathElements>
-          <forkCount>${test.jvms}</forkCount>
-          <argLine>@{jacoco.argLine} ${test.jvm}</argLine>
+          <!-- As the launcher starts the server; then what Arrow, Lincheck and Jazzer need.
+               Calcite's own assertions are off: some fail on plans that are right. -->
+          <argLine>
+            @{argLine} -Xms1g -Xmx3g -XX:+UseCompactObjectHeaders -Xlog:disable -Xlog:all=error:stderr
+            --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
+            --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED
+            --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
+            -XX:+EnableDynamicAgentLoading -da:org.apache.calcite... -Dhydrion.hash.seed=20240229 ${test.jvm}
+          </argLine>
         </configuration>
-        <executions>
-          <execution>
-            <id>default-test</id>
-            <configuration>
-              <excludedGroups>gpu,lincheck,fuzz,${test.excluded}</excludedGroups>
-            </configuration>
-          </execution>
-          <!-- A JVM binds to CUDA's driver once, so tests with the emulator get one of their own. -->
-          <execution>
-            <id>gpu-test</id>
-            <goals>
-              <goal>test</goal>
-            </goals>
-            <configuration>
-              <groups>gpu</groups>
-              <excludedGroups>${test.excluded}</excludedGroups>
-              <includes>
-                <include>**/Gpu*Test.java</include>
-              </includes>
-              <forkCount>1</forkCount>
-              <reportNameSuffix>gpu</reportNameSuffix>
-            </configuration>
-          </execution>
-          <!-- Lincheck and Jazzer instrument every class that is loaded, so the tests with their tags
-               get a JVM of their own, without the coverage agent. -->
-          <execution>
-            <id>lincheck-test</id>
-            <goals>
-              <goal>test</goal>
-            </goals>
-            <configuration>
-              <groups>lincheck</groups>
-              <excludedGroups>${test.excluded}</excludedGroups>
-              <forkCount>1</forkCount>
-              <reportNameSuffix>lincheck</reportNameSuffix>
-              <argLine>${test.jvm} ${test.jvm.instrumented}</argLine>
-            </configuration>
-          </execution>
-          <execution>
-            <id>fuzz-test</id>
-            <goals>
-              <goal>test</goal>
-            </goals>
-            <configuration>
-              <groups>fuzz</groups>
-              <excludedGroups>${test.excluded}</excludedGroups>
-              <forkCount>1</forkCount>
-              <reportNameSuffix>fuzz</reportNameSuffix>
-              <argLine>${test.jvm} ${test.jvm.instrumented} ${test.jazzer}</argLine>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>
         <version>3.5.1</version>
         <configuration>
@@ -874,548 +637,114 @@
           </archive>
         </configuration>
       </plugin>
+      <!-- Every jar in lib/deferred is loaded, so none of an earlier build may stay. -->
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-clean-plugin</artifactId>
+        <version>3.5.0</version>
+        <executions>
+          <execution>
+            <id>stale-jars</id>
+            <phase>prepare-package</phase>
+            <goals><goal>clean</goal></goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets><fileset><directory>${project.build.directory}/lib</directory></fileset></filesets>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
         <version>3.11.0</version>
         <executions>
           <execution>
             <id>runtime-jars</id>
             <phase>package</phase>
-            <goals>
-              <goal>copy-dependencies</goal>
-            </goals>
+            <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <includeScope>runtime</includeScope>
               <excludeGroupIds>${deferred.groups}</excludeGroupIds>
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
+              <silent>true</silent>
             </configuration>
           </execution>
           <!-- The manifest names these too, but in lib, where the JVM finds none of them. -->
           <execution>
             <id>deferred-jars</id>
             <phase>package</phase>
-            <goals>
-              <goal>copy-dependencies</goal>
-            </goals>
+            <goals><goal>copy-dependencies</goal></goals>
             <configuration>
               <includeScope>runtime</includeScope>
               <includeGroupIds>${deferred.groups}</includeGroupIds>
               <outputDirectory>${project.build.directory}/lib/deferred</outputDirectory>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <!-- mvn install: the library for applications, see docs/embedding.md. Its jars contain their
-           dependencies under io.hydrion.shaded, and its POM names none. target/hydrion.jar stays as it is. -->
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>flatten-maven-plugin</artifactId>
-        <version>1.8.0</version>
-        <executions>
-          <execution>
-            <id>library-pom</id>
-            <phase>install</phase>
-            <goals>
-              <goal>flatten</goal>
-            </goals>
-            <configuration>
-              <outputDirectory>${library}</outputDirectory>
-              <flattenedPomFilename>pom.xml</flattenedPomFilename>
-              <updatePomFile>false</updatePomFile>
-              <flattenMode>ossrh</flattenMode>
-              <pomElements>
-                <dependencies>remove</dependencies>
-                <profiles>remove</profiles>
-              </pomElements>
+              <silent>true</silent>
             </configuration>
           </execution>
         </executions>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-shade-plugin</artifactId>
-        <version>3.6.2</version>
-        <configuration>
-          <createDependencyReducedPom>false</createDependencyReducedPom>
-          <relocations>
-            <!-- The first that matches counts. What we call of Log4j goes to System.Logger. -->
-            <relocation>
-              <pattern>org.apache.logging.log4j.LogManager</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLoggers</shadedPattern>
-            </relocation>
-            <relocation>
-              <pattern>org.apache.logging.log4j.Logger</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLogger</shadedPattern>
-            </relocation>
-            <relocation>
-              <pattern>org.apache.logging.log4j.Level</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLevel</shadedPattern>
-            </relocation>
-            <relocation><pattern>com.dynatrace.</pattern><shadedPattern>io.hydrion.shaded.com.dynatrace.</shadedPattern></relocation>
-            <relocation><pattern>com.fasterxml.</pattern><shadedPattern>io.hydrion.shaded.com.fasterxml.</shadedPattern></relocation>
-            <relocation>
-              <pattern>com.github.benmanes.</pattern>
-              <shadedPattern>io.hydrion.shaded.com.github.benmanes.</shadedPattern>
-            </relocation>
-            <relocation><pattern>com.google.</pattern><shadedPattern>io.hydrion.shaded.com.google.</shadedPattern></relocation>
-            <relocation><pattern>com.jayway.</pattern><shadedPattern>io.hydrion.shaded.com.jayway.</shadedPattern></relocation>
-            <relocation><pattern>com.yahoo.</pattern><shadedPattern>io.hydrion.shaded.com.yahoo.</shadedPattern></relocation>
-            <relocation><pattern>dev.hardwood.</pattern><shadedPattern>io.hydrion.shaded.dev.hardwood.</shadedPattern></relocation>
-            <relocation><pattern>io.micrometer.</pattern><shadedPattern>io.hydrion.shaded.io.micrometer.</shadedPattern></relocation>
-            <relocation><pattern>io.netty.</pattern><shadedPattern>io.hydrion.shaded.io.netty.</shadedPattern></relocation>
-            <relocation><pattern>io.scalecube.</pattern><shadedPattern>io.hydrion.shaded.io.scalecube.</shadedPattern></relocation>
-            <relocation><pattern>io.vertx.</pattern><shadedPattern>io.hydrion.shaded.io.vertx.</shadedPattern></relocation>
-            <relocation><pattern>it.unimi.</pattern><shadedPattern>io.hydrion.shaded.it.unimi.</shadedPattern></relocation>
-            <relocation><pattern>net.minidev.</pattern><shadedPattern>io.hydrion.shaded.net.minidev.</shadedPattern></relocation>
-            <relocation><pattern>org.apache.</pattern><shadedPattern>io.hydrion.shaded.org.apache.</shadedPattern></relocation>
-            <relocation><pattern>org.codehaus.</pattern><shadedPattern>io.hydrion.shaded.org.codehaus.</shadedPattern></relocation>
-            <relocation><pattern>org.joou.</pattern><shadedPattern>io.hydrion.shaded.org.joou.</shadedPattern></relocation>
-            <relocation><pattern>org.json.</pattern><shadedPattern>io.hydrion.shaded.org.json.</shadedPattern></relocation>
-            <relocation>
-              <pattern>org.locationtech.</pattern>
-              <shadedPattern>io.hydrion.shaded.org.locationtech.</shadedPattern>
-            </relocation>
-            <relocation><pattern>org.objectweb.</pattern><shadedPattern>io.hydrion.shaded.org.objectweb.</shadedPattern></relocation>
-            <relocation><pattern>org.pentaho.</pattern><shadedPattern>io.hydrion.shaded.org.pentaho.</shadedPattern></relocation>
-            <relocation>
-              <pattern>org.reactivestreams.</pattern>
-              <shadedPattern>io.hydrion.shaded.org.reactivestreams.</shadedPattern>
-            </relocation>
-            <relocation><pattern>org.slf4j.</pattern><shadedPattern>io.hydrion.shaded.org.slf4j.</shadedPattern></relocation>
-            <relocation><pattern>org.yaml.</pattern><shadedPattern>io.hydrion.shaded.org.yaml.</shadedPattern></relocation>
-            <relocation><pattern>reactor.</pattern><shadedPattern>io.hydrion.shaded.reactor.</shadedPattern></relocation>
-            <!-- System properties and resources that the application's own copies have too -->
-            <relocation><pattern>slf4j.</pattern><shadedPattern>io.hydrion.shaded.slf4j.</shadedPattern></relocation>
-            <relocation><pattern>vertx.</pattern><shadedPattern>io.hydrion.shaded.vertx.</shadedPattern></relocation>
-            <relocation><pattern>META-INF/vertx/</pattern><shadedPattern>io/hydrion/shaded/vertx/</shadedPattern></relocation>
-            <relocation><pattern>META-INF/resources/</pattern><shadedPattern>io/hydrion/shaded/web/</shadedPattern></relocation>
-            <relocation><pattern>ratis-version</pattern><shadedPattern>hydrion-ratis-version</shadedPattern></relocation>
-            <!-- Netty then finds no Flight Recorder, whose events cost a tenth of the time to start. -->
-            <relocation><pattern>jdk.jfr.</pattern><shadedPattern>io.hydrion.shaded.jdk.jfr.</shadedPattern></relocation>
-            <!-- Netty looks for its native libraries under the prefix of its package. -->
-            <relocation>
-              <pattern>META-INF/native/libnetty</pattern>
-              <shadedPattern>META-INF/native/libio_hydrion_shaded_netty</shadedPattern>
-            </relocation>
-          </relocations>
-          <filters>
-            <filter>
-              <artifact>*:*</artifact>
-              <excludes>
-                <exclude>io/hydrion/cli/**</exclude>
-                <exclude>io/hydrion/backup/**</exclude>
-                <exclude>**/module-info.class</exclude>
-                <exclude>**/*.proto</exclude>
-                <exclude>META-INF/MANIFEST.MF</exclude>
-                <exclude>META-INF/DUMMY.*</exclude>
-                <exclude>META-INF/INDEX.LIST</exclude>
-                <exclude>META-INF/io.netty.versions.properties</exclude>
-                <exclude>%regex[META-INF/maven/(?!org.bytedeco/).*]</exclude>
-                <exclude>META-INF/native/*ratis*</exclude>
-                <exclude>META-INF/.more.tgz</exclude>
-                <exclude>META-INF/importmap.json</exclude>
-                <exclude>META-INF/native-image/**</exclude>
-                <exclude>META-INF/proguard/**</exclude>
-                <exclude>META-INF/services/java.sql.Driver</exclude>
-                <!-- The plug-in does not move these; their versions for older Javas do the same. -->
-                <exclude>META-INF/versions/*/com/**</exclude>
-                <exclude>META-INF/versions/*/dev/**</exclude>
-                <exclude>META-INF/versions/*/META-INF/jpms.args</exclude>
-                <exclude>META-INF/versions/*/org/**</exclude>
-                <exclude>META-INF/versions/*/reactor/**</exclude>
-                <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
-                <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
-                <exclude>io/vertx/core/logging/Log4j2*</exclude>
-                <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css)]</exclude>
-                <exclude>.dontdelete</exclude>
-                <exclude>android/**</exclude>
-                <exclude>assets/**</exclude>
-                <exclude>codegen/**</exclude>
-              </excludes>
-            </filter>
-          </filters>
-          <transformers>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
-            <!-- The transformer for manifests never ends on the OSGi headers of relocated packages. -->
-            <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
-              <resource>META-INF/MANIFEST.MF</resource>
-              <file>${project.basedir}/src/main/library/MANIFEST.MF</file>
-            </transformer>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
-              <resource>META-INF/LICENSE</resource>
-            </transformer>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
-              <resource>META-INF/LICENSE.txt</resource>
-            </transformer>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
-              <resource>META-INF/NOTICE</resource>
-            </transformer>
-            <transformer implementation="org.apache.maven.plugins.shade.resource.AppendingTransformer">
-              <resource>META-INF/NOTICE.txt</resource>
-            </transformer>
-          </transformers>
-        </configuration>
-        <executions>
-          <execution>
-            <id>library-core</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>io.netty:netty-buffer</include>
-                  <include>io.netty:netty-codec-base</include>
-                  <include>io.netty:netty-common</include>
-                  <include>io.netty:netty-handler</include>
-                  <include>io.netty:netty-resolver</include>
-                  <include>io.netty:netty-transport*</include>
-                  <include>com.dynatrace.hash4j:*</include>
-                  <include>com.fasterxml.jackson.core:jackson-core</include>
-                  <include>com.github.ben-manes.caffeine:*</include>
-                  <include>com.google.flatbuffers:*</include>
-                  <include>com.google.re2j:*</include>
-                  <include>dev.hardwood:*</include>
-                  <include>it.unimi.dsi:*</include>
-                  <include>org.apache.arrow:*</include>
-                </includes>
-              </artifactSet>
-              <!-- Only the classes that we use, but all of those that reflection or a part needs. -->
-              <minimizeJar>true</minimizeJar>
-              <filters combine.children="append">
-                <filter>
-                  <artifact>io.netty:*</artifact>
-                  <includes>
-                    <include>**</include>
-                  </includes>
-                </filter>
-                <filter>
-                  <artifact>com.github.ben-manes.caffeine:*</artifact>
-                  <includes>
-                    <include>**</include>
-                  </includes>
-                </filter>
-              </filters>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-http</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-http.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>io.vertx:*</include>
-                  <include>org.mvnpm:*</include>
-                  <include>org.webjars.npm:*</include>
-                  <include>com.fasterxml.*:*</include>
-                  <include>org.yaml:*</include>
-                  <include>io.netty:netty-codec-compression</include>
-                  <include>io.netty:netty-codec-dns</include>
-                  <include>io.netty:netty-codec-http*</include>
-                  <include>io.netty:netty-codec-socks</include>
-                  <include>io.netty:netty-handler-proxy</include>
-                  <include>io.netty:netty-resolver-dns</include>
-                  <include>com.google.code.gson:*</include>
-                  <include>com.google.guava:*</include>
-                  <include>com.google.protobuf:*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-sql</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-sql.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>org.apache.calcite*:*</include>
-                  <include>com.fasterxml.*:*</include>
-                  <include>org.yaml:*</include>
-                  <include>com.google.guava:*</include>
-                  <include>com.google.protobuf:protobuf-java</include>
-                  <include>com.google.uzaygezen:*</include>
-                  <include>com.googlecode.json-simple:*</include>
-                  <include>com.jayway.jsonpath:*</include>
-                  <include>com.yahoo.datasketches:*</include>
-                  <include>commons-*:*</include>
-                  <include>net.hydromatic:*</include>
-                  <include>net.minidev:*</include>
-                  <include>org.apache.commons:*</include>
-                  <include>org.codehaus.janino:*</include>
-                  <include>org.jooq:*</include>
-                  <include>org.locationtech.*:*</include>
-                  <include>org.ow2.asm:*</include>
-                  <include>org.slf4j:*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-              <extraArtifacts>org.slf4j:slf4j-jdk14:${slf4j.version}</extraArtifacts>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-cluster</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-cluster.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>io.scalecube:*</include>
-                  <include>com.fasterxml.*:*</include>
-                  <include>org.yaml:*</include>
-                  <include>io.projectreactor:*</include>
-                  <include>org.apache.ratis:*</include>
-                  <!-- ClusterJson reads @Nullable. Not relocated: tools know it on our API. -->
-                  <include>org.jspecify:*</include>
-                  <include>org.reactivestreams:*</include>
-                  <include>org.slf4j:*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-              <extraArtifacts>org.slf4j:slf4j-jdk14:${slf4j.version}</extraArtifacts>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-tls</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-tls.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>io.netty:netty-tcnative*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-yaml</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-yaml.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <include>com.fasterxml.*:*</include>
-                  <include>org.yaml:*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-gpu</id>
-            <phase>install</phase>
-            <goals>
-              <goal>shade</goal>
-            </goals>
-            <configuration>
-              <outputFile>${library}/hydrion-gpu.jar</outputFile>
-              <artifactSet>
-                <includes>
-                  <!-- Not relocated: its native code knows the names of its classes. -->
-                  <include>org.bytedeco:*</include>
-                </includes>
-                <excludes>
-                  <exclude>io.hydrion:*</exclude>
-                </excludes>
-              </artifactSet>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
         <version>3.2.0</version>
-        <configuration>
-          <pomFile>${library}/pom.xml</pomFile>
-        </configuration>
-        <executions>
-          <execution>
-            <id>default-install</id>
-            <phase>none</phase>
-          </execution>
-          <execution>
-            <id>library</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion.jar</file>
-              <sources>${library.sources}</sources>
-              <javadoc>${library.javadoc}</javadoc>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-http</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-http.jar</file>
-              <classifier>http</classifier>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-sql</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-sql.jar</file>
-              <classifier>sql</classifier>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-cluster</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-cluster.jar</file>
-              <classifier>cluster</classifier>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-tls</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-tls.jar</file>
-              <classifier>tls</classifier>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-yaml</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-yaml.jar</file>
-              <classifier>yaml</classifier>
-            </configuration>
-          </execution>
-          <execution>
-            <id>library-gpu</id>
-            <phase>install</phase>
-            <goals>
-              <goal>install-file</goal>
-            </goals>
-            <configuration>
-              <file>${library}/hydrion-gpu.jar</file>
-              <classifier>gpu</classifier>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-deploy-plugin</artifactId>
-        <version>3.2.0</version>
-        <configuration>
-          <!-- It would publish the server's jar as the library. -->
-          <skip>true</skip>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-site-plugin</artifactId>
-        <version>3.22.0</version>
       </plugin>
     </plugins>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-antrun-plugin</artifactId>
-          <version>3.2.0</version>
-        </plugin>
-        <plugin>
-          <groupId>org.codehaus.mojo</groupId>
-          <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.2</version>
-        </plugin>
-        <plugin>
-          <groupId>org.jacoco</groupId>
-          <artifactId>jacoco-maven-plugin</artifactId>
-          <version>0.8.15</version>
-        </plugin>
-      </plugins>
-    </pluginManagement>
   </build>
 
   <profiles>
-    <!-- Every build but those with -Dquick: Error Prone and NullAway, and the check of the format.
-         Error Prone 2.50.0's BadImport fails on the components of records. -->
+    <!-- mvn test -Dtest=NAME: a test that is named runs, whatever its tier. -->
     <profile>
-      <id>checks</id>
+      <id>named-tests</id>
       <activation>
-        <property>
-          <name>!quick</name>
-        </property>
+        <property><name>test</name></property>
       </activation>
       <properties>
-        <main.checks>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:BadImport:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=io.hydrion -XepOpt:NullAway:AssertsEnabled=true -XepOpt:NullAway:UnannotatedSubPackages=io.hydrion.event.proto -XepExcludedPaths:.*/generated-sources/protobuf/.*</main.checks>
+        <groups>none() | any()</groups>
       </properties>
+    </profile>
+
+    <!-- mvn -Pcoverage verify: a report in target/site/jacoco. -->
+    <profile>
+      <id>coverage</id>
       <build>
         <plugins>
           <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>0.8.15</version>
+            <executions>
+              <execution>
+                <goals><goal>prepare-agent</goal><goal>report</goal></goals>
+              </execution>
+            </executions>
+            <configuration>
+              <includes><include>io/hydrion/**</include></includes>
+              <!-- The tests run its version for Java 25, and a report takes one class of a name. -->
+              <excludes><exclude>io/hydrion/lua/jit/JitCompiler.class</exclude></excludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- mvn -Plint test-compile: Error Prone and NullAway, and no library older than its users need.
+         It has a folder of its own, because the compiler does not look again at what is up to date. -->
+    <profile>
+      <id>lint</id>
+      <build>
+        <directory>${project.basedir}/target/lint</directory>
+        <plugins>
+          <plugin>
             <artifactId>maven-enforcer-plugin</artifactId>
             <version>3.6.3</version>
             <executions>
               <execution>
-                <id>no-library-older-than-its-users-need</id>
-                <goals>
-                  <goal>enforce</goal>
-                </goals>
+                <goals><goal>enforce</goal></goals>
                 <configuration>
-                  <rules>
-                    <requireUpperBoundDeps/>
-                  </rules>
+                  <rules><requireUpperBoundDeps/></rules>
                 </configuration>
               </execution>
             </executions>
           </plugin>
           <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <compilerArgs combine.children="append">
@@ -1434,7 +763,7 @@
                 <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
                 <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
               </compilerArgs>
-              <annotationProcessorPaths combine.children="append">
+              <annotationProcessorPaths>
                 <path>
                   <groupId>com.google.errorprone</groupId>
                   <artifactId>error_prone_core</artifactId>
@@ -1443,7 +772,7 @@
                 <path>
                   <groupId>com.uber.nullaway</groupId>
                   <artifactId>nullaway</artifactId>
-                  <version>${nullaway.version}</version>
+                  <version>0.14.3</version>
                 </path>
               </annotationProcessorPaths>
             </configuration>
@@ -1452,7 +781,7 @@
                 <id>default-compile</id>
                 <configuration>
                   <compilerArgs combine.children="append">
-                    <arg>${main.checks}</arg>
+                    <arg>-Xplugin:ErrorProne @${project.basedir}/.ci/errorprone.args</arg>
                   </compilerArgs>
                 </configuration>
               </execution>
@@ -1460,404 +789,17 @@
                 <id>compile-java25</id>
                 <configuration>
                   <compilerArgs combine.children="append">
-                    <arg>${main.checks}</arg>
+                    <arg>-Xplugin:ErrorProne @${project.basedir}/.ci/errorprone.args</arg>
                   </compilerArgs>
                 </configuration>
               </execution>
-              <!-- Tests pass nulls and leave fields to their set-up methods: Error Prone only. -->
+              <!-- Tests pass nulls and leave fields to their set-up methods: Error Prone's errors only. -->
               <execution>
                 <id>default-testCompile</id>
                 <configuration>
                   <compilerArgs combine.children="append">
-                    <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:BadImport:OFF -Xep:NullAway:OFF -XepExcludedPaths:.*/generated-.*</arg>
+                    <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -Xep:NullAway:OFF</arg>
                   </compilerArgs>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-dependency-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>google-java-format</id>
-                <phase>process-sources</phase>
-                <goals>
-                  <goal>copy</goal>
-                </goals>
-                <configuration>
-                  <artifactItems>
-                    <artifactItem>
-                      <groupId>com.google.googlejavaformat</groupId>
-                      <artifactId>google-java-format</artifactId>
-                      <version>${google-java-format.version}</version>
-                      <classifier>all-deps</classifier>
-                      <destFileName>google-java-format.jar</destFileName>
-                    </artifactItem>
-                  </artifactItems>
-                  <outputDirectory>${project.build.directory}/format</outputDirectory>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-antrun-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>sources-to-format</id>
-                <phase>process-sources</phase>
-                <goals>
-                  <goal>run</goal>
-                </goals>
-                <configuration>
-                  <target>
-                    <pathconvert property="sources-to-format" pathsep="${line.separator}">
-                      <fileset dir="${project.basedir}" includes="src/**/*.java,benchmarks/**/*.java"/>
-                    </pathconvert>
-                    <echo file="${project.build.directory}/format/sources" message="${sources-to-format}"/>
-                  </target>
-                </configuration>
-              </execution>
-              <execution>
-                <id>format-check</id>
-                <phase>verify</phase>
-                <goals>
-                  <goal>run</goal>
-                </goals>
-                <configuration>
-                  <target>
-                    <loadfile property="unformatted" srcFile="${project.build.directory}/format/unformatted"/>
-                    <fail if="unformatted" message="Not formatted (run: mvn -Pformat):${line.separator}${unformatted}"/>
-                  </target>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>list-unformatted</id>
-                <phase>post-integration-test</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>java</executable>
-                  <commandlineArgs>${format.command} --dry-run @target/format/sources</commandlineArgs>
-                  <outputFile>${project.build.directory}/format/unformatted</outputFile>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- mvn -Plong-tests verify: all tests. -->
-    <profile>
-      <id>long-tests</id>
-      <properties>
-        <test.excluded>none-excluded</test.excluded>
-      </properties>
-    </profile>
-
-    <!-- JAZZER_FUZZ=1 mvn test -Dtest=HttpFuzzTest: looks for new inputs. -->
-    <profile>
-      <id>fuzz</id>
-      <activation>
-        <property>
-          <name>env.JAZZER_FUZZ</name>
-        </property>
-      </activation>
-      <properties>
-        <test.jazzer>-Djazzer.instrument=io.hydrion.**,io.vertx.**</test.jazzer>
-      </properties>
-    </profile>
-
-    <!-- mvn -Pcoverage verify: a report in target/site/jacoco. -->
-    <profile>
-      <id>coverage</id>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.jacoco</groupId>
-            <artifactId>jacoco-maven-plugin</artifactId>
-            <configuration>
-              <propertyName>jacoco.argLine</propertyName>
-            </configuration>
-            <executions>
-              <execution>
-                <id>coverage-agent</id>
-                <goals>
-                  <goal>prepare-agent</goal>
-                </goals>
-                <configuration>
-                  <includes>
-                    <include>io.hydrion.*</include>
-                  </includes>
-                </configuration>
-              </execution>
-              <execution>
-                <id>coverage-report</id>
-                <phase>verify</phase>
-                <goals>
-                  <goal>report</goal>
-                </goals>
-                <configuration>
-                  <excludes>
-                    <!-- The tests run their versions for Java 25, and a report takes one of a name. -->
-                    <exclude>io/hydrion/lua/jit/JitCompiler.class</exclude>
-                  </excludes>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- To share the test classes out to several JVMs, Maven must be able to load them itself. -->
-    <profile>
-      <id>parallel-tests</id>
-      <activation>
-        <jdk>[25,)</jdk>
-      </activation>
-      <properties>
-        <test.jvms>2</test.jvms>
-      </properties>
-    </profile>
-
-    <!-- mvn -Dquick package: the jars and nothing else, as the launcher wants them. -->
-    <profile>
-      <id>quick</id>
-      <activation>
-        <property>
-          <name>quick</name>
-        </property>
-      </activation>
-      <properties>
-        <main.classes>${project.build.directory}/quick-classes</main.classes>
-        <maven.test.skip>true</maven.test.skip>
-      </properties>
-    </profile>
-
-    <!-- mvn -Prelease install: the jars with the sources and the Javadoc as well. -->
-    <profile>
-      <id>release</id>
-      <properties>
-        <library.sources>${project.build.directory}/hydrion-sources.jar</library.sources>
-        <library.javadoc>${project.build.directory}/hydrion-javadoc.jar</library.javadoc>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-source-plugin</artifactId>
-            <version>3.4.0</version>
-            <executions>
-              <execution>
-                <id>sources</id>
-                <goals>
-                  <goal>jar-no-fork</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.12.0</version>
-            <executions>
-              <execution>
-                <id>javadoc</id>
-                <goals>
-                  <goal>jar</goal>
-                </goals>
-                <configuration>
-                  <!-- The public API; ArchitectureTest checks that it is closed. -->
-                  <sourceFileIncludes>
-                    <include>io/hydrion/*.java</include>
-                    <include>io/hydrion/junit/*.java</include>
-                    <include>io/hydrion/config/Config.java</include>
-                    <include>io/hydrion/config/ConfigException.java</include>
-                    <include>io/hydrion/config/ShutdownOption.java</include>
-                    <include>io/hydrion/util/SettingsView.java</include>
-                    <include>io/hydrion/persistence/log/PersistenceBackend.java</include>
-                    <include>io/hydrion/persistence/log/LogDirectory.java</include>
-                    <include>io/hydrion/persistence/log/LogSink.java</include>
-                    <include>io/hydrion/persistence/log/LogDamageException.java</include>
-                    <include>io/hydrion/persistence/log/SnapshotWriter.java</include>
-                    <include>io/hydrion/store/policy/EvictionPolicy.java</include>
-                    <include>io/hydrion/store/tier/StorageEngine.java</include>
-                    <include>io/hydrion/util/io/Disk.java</include>
-                    <include>io/hydrion/time/Clock.java</include>
-                    <include>io/hydrion/event/*.java</include>
-                    <include>io/hydrion/event/store/EventStore.java</include>
-                    <include>io/hydrion/event/client/EventClient.java</include>
-                    <include>io/hydrion/table/typed/*.java</include>
-                  </sourceFileIncludes>
-                  <doclint>all,-missing</doclint>
-                  <failOnWarnings>true</failOnWarnings>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <!-- The archive: docs/installing.md -->
-          <plugin>
-            <groupId>org.cyclonedx</groupId>
-            <artifactId>cyclonedx-maven-plugin</artifactId>
-            <version>2.9.3</version>
-            <executions>
-              <execution>
-                <id>sbom</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>makeBom</goal>
-                </goals>
-                <configuration>
-                  <projectType>application</projectType>
-                  <outputFormat>json</outputFormat>
-                  <includeProvidedScope>false</includeProvidedScope>
-                  <skipNotDeployed>false</skipNotDeployed>
-                  <skipAttach>true</skipAttach>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>archive-contents</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>${project.basedir}/release/prepare</executable>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-assembly-plugin</artifactId>
-            <version>3.8.0</version>
-            <executions>
-              <execution>
-                <id>archive</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>single</goal>
-                </goals>
-                <configuration>
-                  <descriptors>
-                    <descriptor>release/archive.xml</descriptor>
-                  </descriptors>
-                  <finalName>hydrion-${project.version}</finalName>
-                  <appendAssemblyId>false</appendAssemblyId>
-                  <attach>false</attach>
-                  <tarLongFileMode>posix</tarLongFileMode>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- mvn -Pformat: formats every Java source in place. -->
-    <profile>
-      <id>format</id>
-      <build>
-        <defaultGoal>process-sources</defaultGoal>
-        <plugins>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>format</id>
-                <phase>process-sources</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>java</executable>
-                  <commandlineArgs>${format.command} --replace @target/format/sources</commandlineArgs>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- mvn -Pbench test-compile: the JMH benchmarks instead of the tests; benchmarks/jmh/run does it. -->
-    <profile>
-      <id>bench</id>
-      <properties>
-        <maven.test.skip>false</maven.test.skip>
-        <test.sources>benchmarks/jmh</test.sources>
-        <test.classes>${project.build.directory}/bench-classes</test.classes>
-      </properties>
-      <dependencies>
-        <dependency>
-          <groupId>org.openjdk.jmh</groupId>
-          <artifactId>jmh-core</artifactId>
-          <version>${jmh.version}</version>
-          <scope>test</scope>
-        </dependency>
-      </dependencies>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>default-testCompile</id>
-                <configuration>
-                  <!-- Some classes are shared with the tests. -->
-                  <compileSourceRoots>
-                    <compileSourceRoot>${project.basedir}/${test.sources}</compileSourceRoot>
-                    <compileSourceRoot>${project.basedir}/src/test/java</compileSourceRoot>
-                  </compileSourceRoots>
-                  <testIncludes>
-                    <testInclude>io/hydrion/benchmarks/*</testInclude>
-                    <testInclude>io/hydrion/cluster/gossip/GossipSimulation.java</testInclude>
-                    <testInclude>io/hydrion/cluster/gossip/VirtualTime.java</testInclude>
-                    <testInclude>io/hydrion/table/sql/Duck.java</testInclude>
-                    <testInclude>io/hydrion/table/sql/Tpch.java</testInclude>
-                  </testIncludes>
-                  <annotationProcessorPaths combine.children="append">
-                    <path>
-                      <groupId>org.openjdk.jmh</groupId>
-                      <artifactId>jmh-generator-annprocess</artifactId>
-                      <version>${jmh.version}</version>
-                    </path>
-                  </annotationProcessorPaths>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-dependency-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>bench-class-path</id>
-                <phase>test-compile</phase>
-                <goals>
-                  <goal>build-classpath</goal>
-                </goals>
-                <configuration>
-                  <includeScope>test</includeScope>
-                  <outputFile>${project.build.directory}/bench.classpath</outputFile>
                 </configuration>
               </execution>
             </executions>

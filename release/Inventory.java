@@ -18,6 +18,17 @@ void main(String[] folders) throws IOException {
   ObjectMapper json = new ObjectMapper();
   JsonNode sbom = json.readTree(from.resolve("bom.json").toFile());
   ArrayNode components = sbom.withArray("components");
+  // The SBOM is that of the release, which depends on the server. It is to be the server's.
+  JsonNode release = sbom.at("/metadata/component/bom-ref");
+  sbom.withArrayProperty("dependencies").removeIf(node -> node.get("ref").equals(release));
+  JsonNode server =
+      components
+          .valueStream()
+          .filter(each -> each.path("group").asText().equals("io.hydrion"))
+          .findFirst()
+          .orElseThrow();
+  components.removeIf(server::equals);
+  sbom.withObject("/metadata").set("component", ((ObjectNode) server).put("type", "application"));
   Files.createDirectories(to.resolve("lib/deferred"));
   for (JsonNode component : components) {
     String purl = component.get("purl").asText();

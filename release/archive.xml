@@ -7,6 +7,8 @@
   </formats>
   <fileSets>
     <fileSet>
+      <directory>..</directory>
+      <outputDirectory/>
       <includes>
         <include>hydrion</include>
         <include>gpu/build</include>
@@ -16,6 +18,8 @@
       <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
+      <directory>..</directory>
+      <outputDirectory/>
       <includes>
         <include>LICENSE</include>
         <include>*.md</include>
@@ -28,7 +32,7 @@
       <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
-      <directory>target/release</directory>
+      <directory>../target/release</directory>
       <outputDirectory/>
       <includes>
         <include>runtime/bin/*</include>
@@ -38,7 +42,7 @@
       <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
-      <directory>target/release</directory>
+      <directory>../target/release</directory>
       <outputDirectory/>
       <excludes>
         <exclude>runtime/bin/*</exclude>
@@ -50,11 +54,11 @@
   </fileSets>
   <files>
     <file>
-      <source>target/hydrion.jar</source>
+      <source>../target/hydrion.jar</source>
       <fileMode>0644</fileMode>
     </file>
     <file>
-      <source>release/hydrion.service</source>
+      <source>hydrion.service</source>
       <outputDirectory>share</outputDirectory>
       <fileMode>0644</fileMode>
     </file>

@@ -53,7 +53,7 @@ build() {
     *'Apache Maven '[012].* | *'Apache Maven 3.'[0-7].*) die "Maven is too old; 3.8 or newer is needed to build" ;;
   esac
   say "building (first start, or the sources have changed); log: $target/build.log"
-  JAVA_HOME=$java_home JAVA25_HOME=$java_home mvn -B -f "$root/pom.xml" -Dquick package </dev/null 2>&1 |
+  JAVA_HOME=$java_home JAVA25_HOME=$java_home mvn -B -f "$root/pom.xml" -Dmaven.test.skip package </dev/null 2>&1 |
     tee "$target/build.log" | progress
   [ "${PIPESTATUS[0]}" -eq 0 ] || die "the build failed; see $target/build.log"
   touch "$target/.built"

@@ -2,31 +2,50 @@ name: CI
 
 on:
   push:
-    branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 1 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.ref }}
+  group: ${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        # .ci/run for a push. Else .ci/nightly, in parts that each fit into a job's six hours.
+        command: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
+          '["nightly load lincheck speed", "nightly random", "nightly fuzz", "nightly soak kills histories",
+          "nightly tcl tcl-long tcl-engines tcl-tls"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    container: # .ci/run takes its programs from Debian
+    timeout-minutes: ${{ matrix.command == 'run' && 60 || 360 }}
+    container: # the scripts take their programs from Debian
       image: debian:bookworm
       options: --init --privileged
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git iproute2 maven procps python3
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git maven
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0 # benchmarks/compare builds an earlier commit
           persist-credentials: false
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
           java-version: 25
           cache: maven
-      - run: git config --global --add safe.directory "$PWD" && .ci/run
+      - run: git config --global --add safe.directory "$PWD" && .ci/${{ matrix.command }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ strategy.job-index }}
+          path: |
+            target/ci
+            src/test/resources/failed-seeds.txt
+            src/test/resources/**/*Inputs

@@ -312,7 +312,7 @@ def main():
     p.add_argument("--pause", type=float, default=0.5, metavar="MS", help="of a history's writers after each command (default: 0.5)")
     p.add_argument("--logs", metavar="FOLDER", help="where a history that finds a problem leaves the logs of its nodes")
     p.add_argument("--quick", action="store_true", help="tiny sizes, to check that the cases run")
-    p.add_argument("--seed", type=int, help="of the faults, to repeat a history")
+    p.add_argument("--seed", type=int, default=1, help="of a history's clients and faults (default: 1)")
     p.add_argument("--only", choices=["hydrion", "redis"], help="one of the two")
     p.add_argument("--out", help="write the report there (default: results/cluster.md when all cases have run)")
     a = p.parse_args()

@@ -145,7 +145,7 @@ class Teller(threading.Thread):
 
 class History:
     def __init__(self, command, options):
-        seed, acks, kind = options.seed or random.randrange(2**31), options.acks, options.faults
+        seed, acks, kind = options.seed, options.acks, options.faults
         self.seconds, self.seed, self.random = options.history, seed, random.Random(seed)
         self.all_faults, self.aims = options.fault or FAULTS[kind], options.aim or AIMS
         self.faults = [] # (begin, end)

@@ -284,7 +284,7 @@ def main():
     p.add_argument("--seconds", type=int, default=3600, help="how long the load lasts (3600)")
     p.add_argument("--maxmemory", type=int, default=256, help="in MiB (256)")
     p.add_argument("--rate", type=int, default=20, help="MiB of commands a second; one counts as at least 2 KiB (20)")
-    p.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    p.add_argument("--seed", type=int, default=1, help="of the load (1)")
     p.add_argument("--out", help="write the report there, and the plot beside it (default: results/soak.md after an hour)")
     a = p.parse_args()
     say(f"seed {a.seed}")

@@ -7,6 +7,7 @@ import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.ArchConfiguration;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -33,15 +34,15 @@ import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The packages stand above one another, and each knows only what is below it. */
 class ArchitectureTest {
-  private static final JavaClasses CLASSES =
-      new ClassFileImporter()
-          .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
+  private static JavaClasses classes;
 
   /** All packages from the bottom up: each may use only those before it. */
   private static final List<String> LAYERS =
@@ -75,6 +76,20 @@ class ArchitectureTest {
   private static final List<String> BASIS = words("time util util.io util.text memory");
 
   private static final int FILES_MAX = 27;
+
+  @BeforeAll
+  static void importClasses() {
+    ArchConfiguration.get().setResolveMissingDependenciesFromClassPath(false);
+    classes =
+        new ClassFileImporter()
+            .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
+  }
+
+  /** Every later collection in this JVM would have to visit them. */
+  @AfterAll
+  static void forgetClasses() {
+    classes = null;
+  }
 
   private static List<String> words(String text) {
     return List.of(text.trim().split("\\s+"));
@@ -131,7 +146,7 @@ class ArchitectureTest {
                 access ->
                     isIn(access.getTargetOwner(), "store")
                         && !access.getName().matches("[A-Z_0-9]+")))
-        .check(CLASSES);
+        .check(classes);
   }
 
   @Test
@@ -143,7 +158,7 @@ class ArchitectureTest {
   @Test
   void everyDirective_thatIsSaidToWork_isRead() throws ReflectiveOperationException {
     Set<String> read =
-        CLASSES.get(Directives.class).getFieldAccessesToSelf().stream()
+        classes.get(Directives.class).getFieldAccessesToSelf().stream()
             .filter(access -> !access.getOriginOwner().isEquivalentTo(Directives.class))
             .map(access -> access.getName())
             .collect(toSet());
@@ -159,18 +174,18 @@ class ArchitectureTest {
     assertThat(unread).isEmpty();
   }
 
-  /** The API is what pom.xml puts into the Javadoc. */
+  /** The API is what the library's POM puts into the Javadoc. */
   @Test
   void publicApi_exposesNoInternalType() throws IOException {
     Pattern api =
         Pattern.compile(
             Pattern.compile("<include>(io/hydrion/.*)\\.java</include>")
-                .matcher(Files.readString(Path.of("pom.xml")))
+                .matcher(Files.readString(Path.of("release/library/pom.xml")))
                 .results()
                 .map(found -> found.group(1).replace("/", "\\.").replace("*", "\\w+"))
                 .collect(joining("|", "(", ")(\\$.*)?")));
     List<String> leaks = new ArrayList<>();
-    for (JavaClass type : CLASSES) {
+    for (JavaClass type : classes) {
       if (api.matcher(type.getName()).matches()
           && type.getModifiers().contains(JavaModifier.PUBLIC)) {
         for (JavaMember member : type.getMembers()) {
@@ -191,13 +206,13 @@ class ArchitectureTest {
   }
 
   private static Stream<JavaClass> topLevel() {
-    return CLASSES.stream()
+    return classes.stream()
         .filter(type -> type.isTopLevelClass() && !type.getSimpleName().equals("package-info"));
   }
 
   private static void assertNoUse(BiPredicate<JavaClass, JavaClass> isForbidden) {
     assertThat(
-            CLASSES.stream()
+            classes.stream()
                 .flatMap(type -> type.getDirectDependenciesFromSelf().stream())
                 .filter(use -> isOurs(use.getTargetClass().getBaseComponentType()))
                 .filter(
@@ -230,7 +245,7 @@ class ArchitectureTest {
         .should()
         .callMethodWhere(locks)
         .because("Execution is the one way to run a command or to change keys")
-        .check(CLASSES);
+        .check(classes);
   }
 
   @Test
@@ -241,7 +256,7 @@ class ArchitectureTest {
         .should()
         .dependOnClassesThat()
         .resideInAPackage("java.util.logging..")
-        .check(CLASSES);
+        .check(classes);
     noClasses()
         .that()
         .doNotHaveFullyQualifiedName(Main.class.getName())
@@ -251,7 +266,30 @@ class ArchitectureTest {
         .accessField(System.class, "err")
         .orShould()
         .callMethod(Throwable.class, "printStackTrace")
-        .check(CLASSES);
+        .check(classes);
+  }
+
+  /** Only a process runs these, and the library has no Log4j for them. */
+  private static final String OF_THE_PROCESS =
+      "io\\.hydrion\\.(cli\\..*|engine\\.(ServerLog|LogRotationPolicy|RepeatedFaultFilter).*)";
+
+  @Test
+  void allThatTheLibraryUsesOfLog4j_hasAStandIn() {
+    Set<String> offered =
+        classes.getPackage("io.hydrion.logging").getClasses().stream()
+            .flatMap(type -> type.getMembers().stream())
+            .map(member -> member.getFullName().replace("io.hydrion.logging.Bridge", ""))
+            .collect(toSet());
+    Set<String> used =
+        classes.stream()
+            .filter(type -> !type.getName().matches(OF_THE_PROCESS))
+            .flatMap(type -> type.getAccessesFromSelf().stream())
+            .map(access -> access.getTarget().getFullName())
+            .filter(name -> name.startsWith("org.apache.logging."))
+            .map(name -> name.replace("org.apache.logging.log4j.", ""))
+            .map(name -> name.replace("LogManager", "Loggers"))
+            .collect(toSet());
+    assertThat(used).isNotEmpty().isSubsetOf(offered);
   }
 
   @Test
@@ -274,11 +312,11 @@ class ArchitectureTest {
         .haveSimpleNameEndingWith("Manager")
         .orShould()
         .haveSimpleNameEndingWith("Impl")
-        .check(CLASSES);
+        .check(classes);
   }
 
   private static List<JavaPackage> packages() {
-    return CLASSES.stream().map(JavaClass::getPackage).distinct().toList();
+    return classes.stream().map(JavaClass::getPackage).distinct().toList();
   }
 
   private static boolean isOurs(JavaClass type) {

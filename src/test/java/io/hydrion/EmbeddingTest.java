@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.assertj.core.api.InstanceOfAssertFactories.LIST;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -238,7 +239,8 @@ class EmbeddingTest {
         HydrionClient subscriber = server.newClient()) {
       subscriber.call("SUBSCRIBE", "news");
       assertThat(server.client().call("PUBLISH", "news", "hello")).isEqualTo(1L);
-      assertThat((List<Object>) subscriber.message(10_000))
+      assertThat(subscriber.message(10_000))
+          .asInstanceOf(LIST)
           .containsExactly(Bytes.of("message"), Bytes.of("news"), Bytes.of("hello"));
     }
   }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -16,7 +17,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
@@ -24,7 +24,8 @@ import redis.clients.jedis.Pipeline;
 /**
  * A server whose heap is hardly larger than its data. No test may cause a forced full collection.
  */
-@Tag("long")
+@Nightly
+@SuppressWarnings("deprecation") // SETEX
 abstract class FullCacheFixture {
   static final int MB = 1 << 20;
   static final int MAXMEMORY = 160 * MB;

@@ -23,6 +23,7 @@ import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Tables, documents and filters in a full heap. */
+@SuppressWarnings("deprecation") // SETEX
 class FullCacheObjectsTest extends FullCacheFixture {
   @Test
   void tableThatDecodesToMoreThanTheHeap_isOptimizedAndDeletedFrom() throws IOException {

@@ -38,6 +38,7 @@ import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
 /** Keys, scripts and clients in a full heap. */
+@SuppressWarnings("deprecation") // SETEX
 class FullCacheTest extends FullCacheFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})

@@ -3,155 +3,34 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.CodedOutputStream;
-import io.hydrion.cli.Main;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.tls.TestAuthority;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayOutputStream;
-import java.io.EOFException;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.net.Socket;
 import java.net.SocketException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.zip.GZIPOutputStream;
-import org.awaitility.Awaitility;
-import org.awaitility.core.ConditionFactory;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
-import redis.clients.jedis.Pipeline;
 
-/**
- * Peers try to fill the heap of a server that exits when it is full. After each attack, the client
- * that had logged in is still served, and new ones can log in on both ports.
- */
-@Tag("long")
-class HostilePeersTest {
-  private static final int MB = 1 << 20;
-  private static final int TIMEOUT_MS = 60_000;
-  private static final String HEAD = " HTTP/1.1\r\nHost: localhost\r\n";
-  private static final String PASSWORD = "Authorization: Bearer secret\r\n";
-  private static final String NOBODY =
-      "Basic " + Base64.getEncoder().encodeToString(Bytes.of("nobody:x"));
-
-  @TempDir Path directory;
-  private final List<Socket> sockets = new ArrayList<>();
-  private Process process;
-  private Jedis client;
-  private int port;
-  private int httpPort;
-
-  private interface Attack {
-    void run(Socket socket) throws IOException;
-  }
-
-  private void start(int heapMb, String... options) throws IOException {
-    port = RealRedis.freePort();
-    httpPort = RealRedis.freePort();
-    List<String> command = new ArrayList<>();
-    command.add(ProcessHandle.current().info().command().orElse("java"));
-    command.addAll(words("-Xmx" + heapMb + "m -Xms32m -Xmn16m -XX:+UseG1GC"));
-    command.addAll(words("-XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
-    command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2 -XX:TieredStopAtLevel=1"));
-    command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
-    command.addAll(List.of("server", "--save", "", "--bind", "127.0.0.1"));
-    command.addAll(words("--requirepass secret --port " + port + " --http-port " + httpPort));
-    command.addAll(List.of(options));
-    Path out = directory.resolve("out");
-    process = TestServers.startProcess(command, directory, out);
-    await().untilAsserted(() -> assertThat(out).content().contains("Ready to accept", "HTTP port"));
-    client = login("default", "secret");
-    client.aclSetUser("nobody", "on", ">x", "-@all");
-  }
-
-  private static ConditionFactory await() {
-    return Awaitility.await().atMost(Duration.ofMillis(TIMEOUT_MS));
-  }
-
-  private static List<String> words(String text) {
-    return List.of(text.split(" "));
-  }
-
-  private Jedis login(String user, String password) {
-    Jedis jedis = new Jedis("127.0.0.1", port, TIMEOUT_MS);
-    jedis.auth(user, password);
-    return jedis;
-  }
-
-  @AfterEach
-  void serverStillServes() throws Exception {
-    try (Jedis first = client;
-        Jedis next = login("default", "secret")) {
-      assertThat(first.ping()).isEqualTo("PONG");
-      assertThat(next.ping()).isEqualTo("PONG");
-      assertThat(http("GET /ping", Bytes.EMPTY)).endsWith("{\"result\":\"PONG\"}");
-      assertThat(directory.resolve("out")).content().doesNotContain("OutOf", "Unhandled");
-    } finally {
-      process.destroyForcibly().waitFor();
-      for (Socket socket : sockets) {
-        socket.close();
-      }
-      Files.readAllLines(directory.resolve("out")).stream().limit(30).forEach(System.out::println);
-    }
-  }
-
-  private Socket connect(int to) throws IOException {
-    Socket socket = new Socket("127.0.0.1", to);
-    socket.setSoTimeout(TIMEOUT_MS);
-    sockets.add(socket);
-    return socket;
-  }
-
-  /** Attacks on so many connections, and leaves them open. */
-  private void attack(int to, int connections, Attack attack) throws IOException {
-    for (int i = 0; i < connections; i++) {
-      Socket socket = connect(to);
-      try {
-        attack.run(socket);
-      } catch (SocketException | EOFException closedByTheServer) {
-        socket.close();
-      }
-    }
-  }
-
-  private static Attack send(String text) {
-    byte[] bytes = Bytes.of(text);
-    return socket -> socket.getOutputStream().write(bytes);
-  }
-
-  private String http(String request, byte[] body) throws IOException {
-    try (Socket socket = connect(httpPort)) {
-      String length = "Content-Length: " + body.length + "\r\n";
-      send(request + HEAD + PASSWORD + length + "Connection: close\r\n\r\n").run(socket);
-      socket.getOutputStream().write(body);
-      return Bytes.string(socket.getInputStream().readAllBytes());
-    }
-  }
-
-  private long info(String field) {
-    return Long.parseLong(client.info().replaceAll("(?s).*\n" + field + ":(\\d+).*", "$1"));
-  }
-
+/** What a server does to peers that try to fill its heap, and what that costs its keys. */
+@Nightly
+class HostilePeersTest extends HostilePeersFixture {
   private void assertOnlyStrangersAreClosed() {
     await().until(() -> info("evicted_unauthenticated_clients") > 0);
     assertThat(info("evicted_clients")).isZero();
@@ -160,14 +39,6 @@ class HostilePeersTest {
 
   private void assertClientsAreClosed() {
     await().until(() -> info("evicted_clients") > 0);
-  }
-
-  private void fill(int megabytes) {
-    try (Pipeline pipeline = client.pipelined()) {
-      for (int i = 0; i < megabytes * 100; i++) {
-        pipeline.set(Bytes.of("key:" + i), new byte[MB / 100]);
-      }
-    }
   }
 
   // ---- without the password
@@ -198,14 +69,6 @@ class HostilePeersTest {
     start(512);
     attack(httpPort, 300, socket -> request100(socket, "/openapi.json"));
     assertOnlyStrangersAreClosed();
-  }
-
-  private static void request100(Socket socket, String path, String... headers) throws IOException {
-    RawHttp2 http2 = new RawHttp2(socket, 0);
-    for (int i = 0; i < 100; i++) {
-      http2.request("GET", path, false, headers);
-    }
-    http2.sync();
   }
 
   @Test
@@ -302,24 +165,6 @@ class HostilePeersTest {
 
   // ---- with a password, but few rights
 
-  private static int call(RawHttp2 http2, String path, String encoding) {
-    return http2.request(
-        "POST",
-        path,
-        true,
-        "content-type",
-        "application/grpc",
-        "grpc-encoding",
-        encoding,
-        "authorization",
-        NOBODY);
-  }
-
-  private static byte[] message(boolean isCompressed, int announced, byte[] payload) {
-    ByteBuffer message = ByteBuffer.allocate(5 + payload.length);
-    return message.put((byte) (isCompressed ? 1 : 0)).putInt(announced).put(payload).array();
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"/eventstore.EventStore/Append", "/grpc.health.v1.Health/Check"})
   void grpcMessagesWithoutTheirLastByte(String method) throws IOException {
@@ -340,23 +185,7 @@ class HostilePeersTest {
   @Test
   void grpcMessagesInFramesOfOneByte_whileTheCallIsPaused() throws IOException {
     start(128);
-    ByteArrayOutputStream batches = new ByteArrayOutputStream();
-    for (int i = 0; i < 100; i++) {
-      batches.writeBytes(message(false, 0, Bytes.EMPTY));
-    }
-    attack(
-        httpPort,
-        3,
-        socket -> {
-          RawHttp2 http2 = new RawHttp2(socket, 0);
-          http2.sync();
-          for (int i = 0; i < 15; i++) {
-            int stream = call(http2, "/eventstore.EventStore/AppendMany", "identity");
-            http2.data(stream, batches.toByteArray(), 5);
-            http2.data(stream, new byte[60_000], 1);
-          }
-          http2.sync();
-        });
+    attack(httpPort, 3, framesOfOneByte());
     assertClientsAreClosed();
   }
 
@@ -370,29 +199,6 @@ class HostilePeersTest {
       http2.data(call(http2, "/eventstore.EventStore/AppendMany", "gzip"), message, MB);
     }
     http2.sync();
-  }
-
-  /** A compressed message with one long field. */
-  private static byte[] compressedField(int number, int length) throws IOException {
-    ByteArrayOutputStream packed = new ByteArrayOutputStream();
-    try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
-      CodedOutputStream fields = CodedOutputStream.newInstance(out);
-      fields.writeString(number, "e".repeat(length));
-      fields.flush();
-    }
-    return message(true, packed.size(), packed.toByteArray());
-  }
-
-  private static Attack calls(String method, int count, byte[] message) {
-    return socket -> {
-      RawHttp2 http2 = new RawHttp2(socket, MB);
-      for (int i = 0; i < count; i++) {
-        int call = call(http2, "/eventstore.EventStore/" + method, "gzip");
-        http2.data(call, message, MB);
-        http2.end(call);
-      }
-      http2.sync();
-    };
   }
 
   @Test
@@ -420,19 +226,7 @@ class HostilePeersTest {
   @Test
   void reflectionResponsesThatAreNotRead() throws IOException {
     start(128);
-    byte[] question = Bytes.of("\"\u0015eventstore.EventStore"); // the file with this symbol
-    byte[] questions = Bytes.of(Bytes.string(message(false, question.length, question)).repeat(10));
-    attack(
-        httpPort,
-        40,
-        socket -> {
-          RawHttp2 http2 = new RawHttp2(socket, 0);
-          String method = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
-          for (int i = 0; i < 50; i++) {
-            http2.data(call(http2, method, "identity"), questions, MB);
-          }
-          http2.sync();
-        });
+    attack(httpPort, 40, reflectionCalls());
     assertClientsAreClosed();
   }
 
@@ -449,57 +243,6 @@ class HostilePeersTest {
   private void startFullCache() throws IOException {
     start(256, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
     fill(110);
-  }
-
-  /** Connects first and asks then, so that the requests arrive together. */
-  private void attackAtOnce(int to, int connections, Attack attack) throws IOException {
-    List<Socket> open = new ArrayList<>();
-    attack(to, connections, open::add);
-    for (Socket socket : open) {
-      try {
-        attack.run(socket);
-      } catch (SocketException | EOFException closedByTheServer) {
-        socket.close();
-      }
-    }
-  }
-
-  /**
-   * Sends a request, as a protocol and its text, on so many connections or on 300 streams, and
-   * reads nothing.
-   */
-  private void askWithoutReading(String request, int times) throws IOException {
-    String text = request.substring(request.indexOf(' ') + 1);
-    switch (request.substring(0, request.indexOf(' '))) {
-      case "resp" -> attackAtOnce(port, times, send("AUTH secret\r\n" + text + "\r\n"));
-      case "http1" -> attackAtOnce(httpPort, times, send("GET " + text + HEAD + PASSWORD + "\r\n"));
-      case "http2" ->
-          attackAtOnce(
-              httpPort, 3, socket -> request100(socket, text, "authorization", "Bearer secret"));
-      default -> {
-        client.aclSetUser("nobody", "+@all", "~*");
-        byte[] stream = Bytes.of("\n\1e");
-        attackAtOnce(
-            httpPort,
-            3,
-            socket -> {
-              RawHttp2 http2 = new RawHttp2(socket, 0);
-              for (int i = 0; i < 100; i++) {
-                int call = call(http2, "/eventstore.EventStore/" + text, "identity");
-                http2.data(call, message(false, stream.length, stream), MB);
-                http2.end(call);
-              }
-              http2.sync();
-            });
-      }
-    }
-  }
-
-  private Object command(String words, byte[]... more) {
-    List<byte[]> all = new ArrayList<>(words(words).stream().map(Bytes::of).toList());
-    all.addAll(List.of(more));
-    byte[] name = all.removeFirst();
-    return client.sendCommand(() -> name, all.toArray(byte[][]::new));
   }
 
   @ParameterizedTest
@@ -590,16 +333,6 @@ class HostilePeersTest {
         socket.close();
       }
     }
-  }
-
-  /** Sends the beginning of a write of this length on many connections. */
-  private void beginWrites(boolean isHttp, int connections, int length, int sent)
-      throws IOException {
-    String head =
-        isHttp
-            ? "PUT /cache/a" + HEAD + PASSWORD + "Content-Length: " + length + "\r\n\r\n"
-            : "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$" + length + "\r\n";
-    attack(isHttp ? httpPort : port, connections, send(head + "x".repeat(sent)));
   }
 
   @ParameterizedTest
@@ -733,16 +466,6 @@ class HostilePeersTest {
     String head = HEAD + PASSWORD + "Connection: close\r\nContent-Length: " + body.length();
     attack(httpPort, 8, send("POST /streams/e" + head + "\r\n\r\n" + body));
     awaitResponses();
-  }
-
-  private void awaitResponses() throws IOException {
-    for (Socket socket : sockets) {
-      try {
-        socket.getInputStream().transferTo(OutputStream.nullOutputStream());
-      } catch (SocketException closedByTheServer) {
-        socket.close();
-      }
-    }
   }
 
   @Test

@@ -2,11 +2,11 @@ package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.LIST;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.config.Config;
 import io.hydrion.util.Bytes;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -70,15 +70,15 @@ class HydrionClientTest {
     server.client().call("PUBLISH", "news", "hello");
     server.client().call("CLIENT", "UNBLOCK", Long.toString(id));
     assertThat(reply.get(10, TimeUnit.SECONDS)).isEqualTo(0L);
-    assertThat((List<Object>) client.message(10_000)).contains(Bytes.of("hello"));
+    assertThat(client.message(10_000)).asInstanceOf(LIST).contains(Bytes.of("hello"));
   }
 
   @Test
   void messageThatTheClientSendsItself_isNotTakenForTheReply() throws Exception {
     client.call("HELLO", "3");
-    assertThat((List<Object>) client.call("SUBSCRIBE", "news")).contains(Bytes.of("subscribe"));
+    assertThat(client.call("SUBSCRIBE", "news")).asInstanceOf(LIST).contains(Bytes.of("subscribe"));
     assertThat(client.call("PUBLISH", "news", "hello")).isEqualTo(1L);
-    assertThat((List<Object>) client.message(10_000)).contains(Bytes.of("hello"));
+    assertThat(client.message(10_000)).asInstanceOf(LIST).contains(Bytes.of("hello"));
   }
 
   @Test

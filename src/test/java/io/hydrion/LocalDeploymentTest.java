@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.config.ConfigException;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -57,6 +58,7 @@ class LocalDeploymentTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Integration
   void replica_takesOverTheAddress_withAllWrites(boolean isSecure) {
     try (LocalDeployment deployment = builder(isSecure).replicas(2).start()) {
       for (int round = 0; round < 2; round++) {
@@ -76,6 +78,7 @@ class LocalDeploymentTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Integration
   void cluster_servesAtOnce_andAfterEachPrimaryIsKilled(boolean isSecure) {
     try (LocalDeployment cluster = builder(isSecure).shards(3).replicas(1).start()) {
       assertThat(KEYS.stream().map(cluster::primary)).doesNotHaveDuplicates();

@@ -246,7 +246,7 @@ public final class AuditLog implements AutoCloseable {
 
   /** Writes until the queue is empty or a write fails. */
   void writeQueued(Sink file) {
-    for (String batch; !(batch = nextBatch()).isEmpty(); ) {
+    for (String batch = nextBatch(); !batch.isEmpty(); batch = nextBatch()) {
       try {
         file.write(Bytes.of(batch));
       } catch (IOException e) {

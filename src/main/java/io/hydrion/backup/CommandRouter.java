@@ -43,7 +43,6 @@ final class CommandRouter implements Closeable {
    * @param expected the beginning of the error that is no failure; null: each is one
    * @param onReply gets the reply, unless that is a failure
    */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
   record Command(
       int database,
       int slot,

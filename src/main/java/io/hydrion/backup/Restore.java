@@ -272,6 +272,5 @@ public final class Restore {
   }
 
   /** A record of the event store. */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
   private record Entry(int slot, byte[] bytes) {}
 }

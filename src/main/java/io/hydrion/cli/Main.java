@@ -14,6 +14,7 @@ import picocli.CommandLine.ScopeType;
 
 /** The program that the launcher starts. */
 @Command(name = "hydrion", scope = ScopeType.INHERIT, exitCodeOnInvalidInput = 1)
+@SuppressWarnings("UnusedVariable") // picocli reads the options
 public final class Main {
   @Option(
       names = {"-h", "--help"},

@@ -30,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
@@ -154,16 +155,14 @@ final class Serve extends Tool {
    * SIGTERM and SIGINT stop the server like SHUTDOWN, with status 0; a SIGINT during the shutdown
    * stops it at once, with status 1. SIGHUP, sent when a terminal is closed, is ignored.
    */
-  @SuppressWarnings("sunapi") // the only way to exit with status 0 on a signal
   private static void handleSignals(Server server, Logger log) {
     AtomicBoolean stopping = new AtomicBoolean();
     Settings settings = server.settings();
-    sun.misc.Signal.handle(
-        new sun.misc.Signal("TERM"),
-        signal -> stop(server, settings.get(SHUTDOWN_ON_SIGTERM), "SIGTERM", stopping, log));
-    sun.misc.Signal.handle(
-        new sun.misc.Signal("INT"),
-        signal -> {
+    Signals.register(
+        "TERM", () -> stop(server, settings.get(SHUTDOWN_ON_SIGTERM), "SIGTERM", stopping, log));
+    Signals.register(
+        "INT",
+        () -> {
           if (stopping.get()) {
             log.warn("You insist... exiting now.");
             LogManager.shutdown();
@@ -171,7 +170,7 @@ final class Serve extends Tool {
           }
           stop(server, settings.get(SHUTDOWN_ON_SIGINT), "SIGINT", stopping, log);
         });
-    sun.misc.Signal.handle(new sun.misc.Signal("HUP"), sun.misc.SignalHandler.SIG_IGN);
+    Signals.register("HUP", () -> {});
   }
 
   private static void stop(

@@ -145,9 +145,7 @@ public final class SyntaxParser {
     static final Marks NONE = new Marks(null, null, null);
   }
 
-  private sealed interface Node {
-    Marks marks();
-  }
+  private sealed interface Node {}
 
   /** A token, or, with a type, a named argument. */
   private record Word(

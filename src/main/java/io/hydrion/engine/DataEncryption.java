@@ -132,7 +132,6 @@ final class DataEncryption {
     }
   }
 
-  @SuppressWarnings("try") // the lock is only held
   private void migrate(EncryptedDisk encrypted) throws IOException {
     try (Closeable lock = disk.lock(settings.resolve(Persistence.LOCK_FILE))) {
       List<Path> files = files();

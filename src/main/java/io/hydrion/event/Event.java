@@ -21,7 +21,6 @@ package io.hydrion.event;
  * @param checkpoint if not empty, this is nothing but the place from which to resume; only readers
  *     with a filter and subscribers of a cluster get these
  */
-@SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record Event(
     long position,
     String stream,

@@ -9,7 +9,6 @@ package io.hydrion.event;
  * @param data up to {@link Event#DATA_MAX} bytes, opaque to the store
  * @param metadata text about the event, such as JSON with a correlation id; may be empty
  */
-@SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record NewEvent(String id, String type, byte[] data, String metadata) {
   /** How many events one append may have. */
   public static final int COUNT_MAX = 10_000;

@@ -8,5 +8,4 @@ package io.hydrion.event;
  * @param timeMillis when it was saved, in ms since the epoch
  * @param data application-defined data
  */
-@SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record StoredSnapshot(String stream, long version, long timeMillis, byte[] data) {}

@@ -107,7 +107,7 @@ public final class ClientInfo {
     switch (session.peer()) {
       case REPLICA -> flags.append('S');
       case PRIMARY -> flags.append('M');
-      case CLIENT -> {}
+      case CLIENT, NODE -> {}
     }
     if (session.subscriptions().isSubscribed()) {
       flags.append('P');

@@ -123,6 +123,6 @@ public final class Prefetch {
   private static long shortName(byte[] a, int offset, int length) {
     return length == 0 || length > 7 || offset + 8 > a.length
         ? 0
-        : Bytes.getLong(a, offset) << 8 * (8 - length) | length;
+        : (Bytes.getLong(a, offset) << (8 * (8 - length))) | length;
   }
 }

@@ -882,6 +882,8 @@ public final class Request implements Arguments {
   /** Receives the keys that decide where a command runs. */
   public interface Route {
     /**
+     * Takes one key.
+     *
      * @param request the command, or one that it has queued
      * @param argument the position of the key, or channel
      */

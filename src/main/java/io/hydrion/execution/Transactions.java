@@ -60,7 +60,7 @@ public final class Transactions {
    *
    * @return false when there is no memory for it; no reply has been written then
    */
-  @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
+  // only the session's own thread writes it
   public boolean add(Session session, Transaction transaction, Request request) {
     if (request.command().fullName().equals("select")) {
       select(transaction, request);

@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
  * The state of a generic {@code for} loop. Loops over {@code pairs} and {@code ipairs} take their
  * values from the table without calls.
  */
-@SuppressWarnings("ReferenceEquality") // recognises two functions by identity
 public final class Iteration {
   /** {@code next}; loops over {@code pairs} recognise it. */
   public static final LuaFunction NEXT = LuaFunction.of(Iteration::next);

@@ -12,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  * with {@link #keyAt} and {@link #valueAt}. During iteration, existing fields may be assigned any
  * value, including nil; new ones may not be added.
  */
-@SuppressWarnings("ReferenceEquality") // equal keys are usually identical
 public final class LuaTable {
   /*
    * The structure is that of Lua 5.1, so that `next` returns the fields in the same order and `#`

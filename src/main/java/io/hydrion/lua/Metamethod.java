@@ -1,7 +1,6 @@
 package io.hydrion.lua;
 
 /** The events for which a metatable can have a field. */
-@SuppressWarnings({"EnumOrdinal", "ImmutableEnumChecker"})
 public // bits in memory; a string keeps its hash
 enum Metamethod {
   INDEX("__index"),

@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
  * operands' names. Interpreted and compiled code handle the common cases themselves and delegate
  * the rest to this class: string coercion, metamethods, errors.
  */
-@SuppressWarnings("ReferenceEquality") // whether a message is about the operand itself
 public class Site {
   /** What an operand is: "local", "upvalue", "global", "field" or "method", and its name. */
   public record Operand(String kind, String name) {

@@ -3,7 +3,6 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /** Operations on values that need no state: type, truthiness, raw equality and conversions. */
-@SuppressWarnings("ReferenceEquality") // only two Booleans; equal values are usually identical
 public final class Values {
   private Values() {}
 

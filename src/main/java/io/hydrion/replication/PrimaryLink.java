@@ -250,7 +250,7 @@ public final class PrimaryLink implements Runnable {
   }
 
   private int timeoutMillis() {
-    return (int) Math.min(settings.get(REPL_TIMEOUT) * 1000, Integer.MAX_VALUE);
+    return (int) Math.min(settings.get(REPL_TIMEOUT) * 1000L, Integer.MAX_VALUE);
   }
 
   private void connect() throws IOException {

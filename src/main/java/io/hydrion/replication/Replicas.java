@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.REPL_DISKLESS_SYNC;
 import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
 import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.OutputBufferLimits.Limit;
@@ -164,7 +165,7 @@ public final class Replicas {
 
   /** Stops keeping the stream for replicas that have been away for longer than repl-backlog-ttl. */
   private void expireDisconnected(List<Replica> connected, long now) {
-    long millisMax = settings.get(REPL_BACKLOG_TTL) * 1000;
+    long millisMax = SECONDS.toMillis(settings.get(REPL_BACKLOG_TTL));
     away.forEach(
         (name, replica) -> {
           boolean isLate = millisMax > 0 && now - replica.lastContactMillis() > millisMax;
@@ -559,14 +560,14 @@ public final class Replicas {
       neededMillis = now;
     }
     if (!all.isEmpty()) {
-      if (now - pingedMillis >= settings.get(REPL_PING_REPLICA_PERIOD) * 1000) {
+      if (now - pingedMillis >= SECONDS.toMillis(settings.get(REPL_PING_REPLICA_PERIOD))) {
         pingedMillis = now;
         if (mayPing && !isEnding) {
           journal.propagateToReplicas(PING);
         }
       }
     } else if (settings.get(REPL_BACKLOG_TTL) > 0
-        && now - neededMillis > settings.get(REPL_BACKLOG_TTL) * 1000) {
+        && now - neededMillis > SECONDS.toMillis(settings.get(REPL_BACKLOG_TTL))) {
       history.expire();
     }
     expireDisconnected(all, now);
@@ -581,7 +582,7 @@ public final class Replicas {
           .session()
           .output()
           .send(PAUSE, () -> replica.state() == Replica.State.WAITING); // else it is in the copy
-    } else if (replica.isTimedOut(now, settings.get(REPL_TIMEOUT) * 1000)) {
+    } else if (replica.isTimedOut(now, SECONDS.toMillis(settings.get(REPL_TIMEOUT)))) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());
       replica.session().output().close(false);
     } else if (settings.get(REPL_LOG_RETENTION) == 0

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REPLICA_READ_ONLY;
 import static io.hydrion.config.Directives.REPLICA_SERVE_STALE_DATA;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
@@ -261,7 +262,7 @@ public final class Replication implements AutoCloseable {
       return;
     }
     long offset = context.journal().takenOffset();
-    long until = context.clock().monotonicMillis() + settings.get(REPL_TIMEOUT) * 1000;
+    long until = context.clock().monotonicMillis() + SECONDS.toMillis(settings.get(REPL_TIMEOUT));
     BooleanSupplier isNeeded =
         () -> replicas.connected().stream().anyMatch(replica -> replica.lacks(offset));
     if (isNeeded.getAsBoolean() && !isPaused()) { // during a failover, the offset must not move

@@ -33,7 +33,9 @@ final class ScriptRun {
   /** The database that was last checked for room. */
   int admittedDatabase;
 
-  /** The slot that the script is bound to, as in {@link Session#onlySlot}. */
+  /**
+   * The slot that the script is bound to, as in {@link io.hydrion.session.ClusterState#onlySlot}.
+   */
   final int onlySlot;
 
   /** Whether a write command has been called; killing the run would then leave it half done. */

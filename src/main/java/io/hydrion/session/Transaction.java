@@ -43,7 +43,7 @@ public final class Transaction {
     return bytesElsewhere;
   }
 
-  @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
+  // only the session's own thread writes it
   public void add(QueuedCommand command) {
     commands.add(command);
     flags |= command.flags();
@@ -51,7 +51,7 @@ public final class Transaction {
     memory += command.memory();
     size = commands.size();
     if (database != firstDatabase && (command.flags() & CommandFlags.DENYOOM) != 0) {
-      bytesElsewhere.merge(database, (long) command.memory(), Long::sum);
+      bytesElsewhere.merge(database, command.memory(), Long::sum);
     }
   }
 

@@ -2,12 +2,13 @@ package io.hydrion.algorithm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 /** Against the same a bit at a time. */
 class BitsTest {
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
 
   private byte[] bytes(int length) {

@@ -2,6 +2,7 @@ package io.hydrion.algorithm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class LcsTest {
   @Test
   void find_randomStrings_walksAsTheTableOfLengthsSays() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int i = 0; i < 3000; i++) {
       byte[] a = text(random);

@@ -17,6 +17,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestKeys;
@@ -231,6 +232,7 @@ class BackupTest extends Deployments {
   // ---- while the backup runs
 
   @Test
+  @Integration
   void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
     List<Hydrion> source = cluster(2);
     call(source.getFirst(), "SET a 1");
@@ -246,6 +248,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void failover_ofTheNodeThatWasNamed_isSurvived() throws Exception {
     LocalQuorum quorum = new LocalQuorum();
     List<Hydrion> source = cluster(quorum, 2);
@@ -267,6 +270,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void primaryThatFreezes_isLeftOnceItHasBeenReplaced() throws Exception {
     LocalQuorum quorum = new LocalQuorum();
     Hydrion old = cluster(quorum, 2).getFirst();
@@ -515,6 +519,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void encryptedServer_getsAnEncryptedBackupOverTls() throws Exception {
     String key = TestKeys.write(directory.resolve("key"), 1).toString();
     String other = TestKeys.write(directory.resolve("other"), 2).toString();
@@ -555,6 +560,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void commandsOfTheDocumentation_work() throws Exception {
     Hydrion source = server();
     call(source, "SET a 1");

@@ -3,19 +3,19 @@ package io.hydrion.backup;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
 /** Imports from real servers where they are installed, and else only from Hydrion. */
@@ -47,8 +47,7 @@ class LiveImportTest extends Deployments {
     return new Running(tool, result);
   }
 
-  private int real(String program, boolean isCluster) throws Exception {
-    assumeTrue(RealRedis.isInstalled(program));
+  private int real(Program program, boolean isCluster) throws Exception {
     int port = RealRedis.freePort();
     String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
     arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200"; // a PING moves offsets
@@ -103,10 +102,10 @@ class LiveImportTest extends Deployments {
         .forEach(command -> run(port, command.formatted(prefix)));
   }
 
-  @Tag("long")
+  @Integration
   @ParameterizedTest
-  @ValueSource(strings = {"redis-server", RealRedis.VALKEY})
-  void cluster_isFollowedThroughAFailover(String program) throws Exception {
+  @EnumSource(names = {"REDIS_SERVER", "VALKEY_SERVER"})
+  void cluster_isFollowedThroughAFailover(Program program) throws Exception {
     int first = real(program, true);
     int second = real(program, true);
     int replica = real(program, true);
@@ -158,8 +157,9 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void singleServer_isSpreadOverACluster() throws Exception {
-    int source = real("redis-server", false);
+    int source = real(Program.REDIS_SERVER, false);
     run(source, "CONFIG SET repl-diskless-sync no", "SET before 1");
     Hydrion target = cluster(2).getFirst();
     Running running = follow(deployment(source), target);
@@ -197,8 +197,9 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void idleConnectionToTheTarget_isReplacedWhenItBreaks() throws Exception {
-    int source = real("redis-server", false);
+    int source = real(Program.REDIS_SERVER, false);
     run(source, "SET a 1");
     Hydrion target = server();
     Running running = follow(deployment(source), target);

@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,6 +35,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The program, in a process of its own. */
+@Integration
 class MainTest {
   private static final int WAIT_SECONDS_MAX = 60;
 
@@ -248,7 +251,7 @@ class MainTest {
 
   private void signal(String name) throws Exception {
     String pid = Long.toString(process.pid());
-    assertThat(new ProcessBuilder("kill", "-" + name, pid).start().waitFor()).isZero();
+    assertThat(Program.KILL.command("-" + name, pid).start().waitFor()).isZero();
   }
 
   private void awaitOutput(String text) {

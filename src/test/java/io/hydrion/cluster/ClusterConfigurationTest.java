@@ -9,6 +9,7 @@ import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.net.URI;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One file describes all nodes, and any of them takes a new one. */
+@Integration
 class ClusterConfigurationTest {
   private static final HttpClient HTTP = HttpClient.newHttpClient();
 

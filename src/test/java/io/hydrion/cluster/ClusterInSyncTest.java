@@ -13,6 +13,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import java.io.IOException;
@@ -136,6 +137,7 @@ class ClusterInSyncTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(strings = {"noeviction", "allkeys-lru"})
+  @Integration
   void replicaWithoutRoomForACopy_keepsItsKeysWhileItMayBeInSync_andIsSuspectWithoutThem(
       String policy) throws Exception {
     Hydrion replica = addReplica(Map.of("maxmemory", "100mb", "maxmemory-policy", policy));

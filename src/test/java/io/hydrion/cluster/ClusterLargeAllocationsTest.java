@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.LargeAllocations;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
 /** The proxy port and slot moves; see {@link LargeAllocations}. */
+@Nightly
 class ClusterLargeAllocationsTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {

@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -21,12 +22,12 @@ import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** {@code GET /cluster/members}. */
+@Integration
 class ClusterMembersRouteTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -61,7 +62,6 @@ class ClusterMembersRouteTest {
   }
 
   @Test
-  @Tag("long")
   void members_showRolesAndTolerances_asDescribed() throws Exception {
     try (Hydrion primary = start()) {
       String id = TwoNodes.id(primary);
@@ -106,7 +106,6 @@ class ClusterMembersRouteTest {
   }
 
   @Test
-  @Tag("long")
   void primaryThatRefusesWrites_isNamedByAllNodes_untilItHasRoom(@TempDir Path directory) {
     FullDisk disk = new FullDisk();
     try (Hydrion other = start();

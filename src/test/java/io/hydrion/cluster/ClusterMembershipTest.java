@@ -15,6 +15,7 @@ import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
 import io.hydrion.limits.Logins;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -25,14 +26,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import redis.clients.jedis.Jedis;
 
 /** Nodes with real sockets and files leave a cluster, and come back. */
-@Tag("long")
+@Integration
 class ClusterMembershipTest extends RealNodes {
   ClusterMembershipTest() {
     super("cluster-node-timeout", "4000");

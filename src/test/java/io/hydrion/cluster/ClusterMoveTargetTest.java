@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.testing.Nightly;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.util.Map;
@@ -72,6 +73,7 @@ class ClusterMoveTargetTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(strings = {"allkeys-lru", "allkeys-lfu", "allkeys-random"})
+  @Nightly
   void fullCache_evictsItsOwnKeys_notThoseThatArrive(String policy) {
     fillList();
     call(second, "CONFIG SET maxmemory 5mb maxmemory-policy " + policy);

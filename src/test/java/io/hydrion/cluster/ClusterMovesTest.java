@@ -10,6 +10,7 @@ import io.hydrion.cli.ClusterAdmin;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Slots;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -32,6 +33,7 @@ import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.UnifiedJedis;
 
 /** Slots move by themselves, under load, and clients notice nothing. */
+@SuppressWarnings("deprecation") // JedisCluster, which applications still use
 class ClusterMovesTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final int COUNTERS = 500;
@@ -144,6 +146,7 @@ class ClusterMovesTest {
   }
 
   @Test
+  @Integration
   void joiningAndLeavingNodes_getAndGiveTheirShareUnderLoad() {
     Writer aware = new Writer(clusterClient(), "aware");
     Writer plain =
@@ -171,6 +174,7 @@ class ClusterMovesTest {
   }
 
   @Test
+  @Integration
   void slotsThatMoveWhileMemoryIsDefragmented_arriveWhole_andTheirMemoryIsFreed() {
     String value = "v".repeat(4000);
     try (UnifiedJedis client = clusterClient()) {

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.time.Duration;
@@ -166,6 +167,7 @@ class ClusterNotificationsTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void nodes_sendOnlyWhileSomebodyListens_andAgainAfterTheirConnectionBroke() throws IOException {
     try (TestSocket unusedOther = subscribe(TestServers.proxyPort(first), "news*");
         TestSocket unusedDirect = subscribe(first.port(), "*")) {

@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.memory.Allocations;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
@@ -95,6 +96,7 @@ class ClusterProxyTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(ints = {200_000, 1_500_000})
+  @Nightly
   void largeValuesForSeveralNodes_leaveNoGarbage(int size) throws Throwable {
     String a = "a".repeat(size);
     String b = "b".repeat(size);

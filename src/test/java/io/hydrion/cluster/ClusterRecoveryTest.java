@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,14 +20,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionTimeoutException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Nodes with real sockets and files are lost, and return at other addresses. No replica takes over
  * by itself, so a primary that stops leaves the same behind as one that is killed.
  */
-@Tag("long")
+@Integration
 class ClusterRecoveryTest extends RealNodes {
   ClusterRecoveryTest() {
     super(

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -14,13 +15,12 @@ import java.util.Comparator;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The nodes of a shard restart, or their disks fill up. The founder is a replica, and stays. */
-@Tag("long")
+@Integration
 class ClusterReplicasTest extends RealNodes {
   private Hydrion founder;
 

@@ -7,6 +7,9 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,7 +24,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -31,7 +33,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  * The two nodes of a shard are processes that get killed, stopped and started. Three nodes without
  * slots keep the majority.
  */
-@Tag("long")
+@Integration
 class ClusterRestartTest {
   private static final String TIMEOUT = "4000";
 
@@ -157,6 +159,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void replicaThatComesBackEmpty_doesNotWipeTheShard() throws Exception {
     form("");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");
@@ -191,6 +194,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void primaryThatWaitsForItsReplica_isShownAsDown_untilThatIsGivenUp() throws Exception {
     form("");
     primary.kill();
@@ -207,6 +211,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void successorThatComesBackWithAnOldSnapshot_givesWayToItsPredecessor() throws Exception {
     form("");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");
@@ -227,6 +232,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void replicaThatHasMissedWrites_waitsForItsPrimary() throws Exception {
     form("--appendonly yes --appendfsync always");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");
@@ -244,6 +250,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void replicaWithoutRoomForTwoCopies_setsItsKeysAside_untilItHasThePrimarys() throws Exception {
     heap = // as with --dev
         List.of(
@@ -282,6 +289,7 @@ class ClusterRestartTest {
   }
 
   @Test
+  @Nightly
   void rollingRestart_givesNoErrorAndLosesNoWrite() throws Exception {
     form("");
     AtomicBoolean isOver = new AtomicBoolean();
@@ -289,7 +297,7 @@ class ClusterRestartTest {
         CompletableFuture.supplyAsync(() -> count(isOver), Thread::startVirtualThread);
     try {
       for (Server server : List.of(primary, replica)) {
-        if (server == replica && RealRedis.isInstalled("redis-cli")) {
+        if (server == replica) {
           upgradeAsDocumented(server);
         } else {
           assertThat(repliesWhileStopping(server))
@@ -337,14 +345,11 @@ class ClusterRestartTest {
   private String shell(String commands, Server on) throws Exception {
     Path output = directory.resolve("shell.out");
     ProcessBuilder shell =
-        new ProcessBuilder("sh", "-c", commands)
+        Program.shell(commands, Program.REDIS_CLI)
             .directory(directory.toFile())
             .redirectErrorStream(true)
             .redirectOutput(output.toFile());
     shell.environment().putAll(Map.of("HOST", "127.0.0.1", "PORT", "" + on.port));
-    shell
-        .environment()
-        .merge("PATH", RealRedis.referenceFolder() + "/bin", (old, own) -> own + ":" + old);
     Process process = shell.start();
     try {
       assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)).as(commands).isTrue();

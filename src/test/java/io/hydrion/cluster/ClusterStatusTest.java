@@ -7,12 +7,12 @@ import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
@@ -153,7 +153,7 @@ class ClusterStatusTest extends TwoNodes {
   }
 
   @Test
-  @Tag("long")
+  @Integration
   void leave_isShown_andEndsWithAnError_whenItsMovesKeepFailing() {
     call(first, "SET k596 1"); // in slot 0, which moves first
     call(second, "SET a 1");
@@ -180,6 +180,7 @@ class ClusterStatusTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void openSlot_andTheKeysThatItLeavesBehind_areNamed() {
     call(first, "SET b 1");
     call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));

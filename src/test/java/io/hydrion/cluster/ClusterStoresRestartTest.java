@@ -9,16 +9,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Stores on nodes that stop and return. Node a begins with all slots; there is no secret. */
-@Tag("long")
+@Integration
 class ClusterStoresRestartTest extends RealNodes {
   private final Map<String, String> ports = new HashMap<>();
   private String appendonly = "no";

@@ -3,7 +3,6 @@ package io.hydrion.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
@@ -11,8 +10,9 @@ import io.hydrion.cluster.topology.StoreCatalog;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.Program;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -361,8 +361,8 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void reshardOfRedisCli_stopsAtTheKeysOfAStore_whichStayReachable() throws Exception {
-    assumeTrue(RealRedis.isInstalled("redis-cli"));
     assertThat(slot("{06S}")).isZero();
     on(first, "STORE.CREATE s; SET {06S} 0; SELECT s; SET {06S} 1");
     String reshard =
@@ -379,10 +379,9 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   private String redisCli(String command) throws Exception {
-    String cli = RealRedis.referenceFolder().resolve("bin/redis-cli").toString();
-    List<String> words = new ArrayList<>(List.of(cli, "--cluster-yes", "--cluster"));
+    List<String> words = new ArrayList<>(List.of("--cluster-yes", "--cluster"));
     words.addAll(List.of(command.formatted("127.0.0.1:" + first.port()).split(" ")));
-    Process process = new ProcessBuilder(words).redirectErrorStream(true).start();
+    Process process = Program.REDIS_CLI.command(words).redirectErrorStream(true).start();
     process.getOutputStream().close();
     return new String(process.getInputStream().readAllBytes(), UTF_8);
   }

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
@@ -13,12 +12,12 @@ import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.lettuce.core.RedisURI;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
@@ -146,7 +145,7 @@ class ClusterTest {
 
   @Test
   void plainClient_getsRepliesInOrder_fromAnyNode() {
-    long seed = new Random().nextLong();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     try (Jedis jedis = plain(1)) {
       Pipeline pipeline = jedis.pipelined();
@@ -281,9 +280,8 @@ class ClusterTest {
   }
 
   @Test
+  @Integration
   void redisCli_movesSlotsWithTheirKeys() throws Exception {
-    Path cli = RealRedis.referenceFolder().resolve("bin/redis-cli");
-    assumeTrue(Files.isExecutable(cli), "redis-cli is not installed");
     String address = "127.0.0.1:" + SERVERS.get(0).port();
     try (Jedis jedis = plain(2)) {
       for (int i = 0; i < KEYS; i++) {
@@ -297,8 +295,7 @@ class ClusterTest {
       moved.forEach(key -> jedis.set(key, key));
       for (int to = 1; to >= 0; to--) { // there and back again
         String output =
-            run(
-                cli.toString(),
+            redisCli(
                 "--cluster",
                 "reshard",
                 address,
@@ -309,7 +306,7 @@ class ClusterTest {
                 "--cluster-slots",
                 "20",
                 "--cluster-yes");
-        assertThat(run(cli.toString(), "--cluster", "check", address))
+        assertThat(redisCli("--cluster", "check", address))
             .as(output)
             .contains("All nodes agree about slots", "All 16384 slots covered");
         assertThat(moved).isNotEmpty().allMatch(key -> key.equals(jedis.get(key)));
@@ -320,8 +317,8 @@ class ClusterTest {
     }
   }
 
-  private static String run(String... command) throws Exception {
-    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+  private static String redisCli(String... arguments) throws Exception {
+    Process process = Program.REDIS_CLI.command(arguments).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String output = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor()).as(output).isZero();

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cli.ClusterAdmin;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.tls.TestAuthority;
 import java.io.ByteArrayOutputStream;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /** Nodes that have a plain port and a TLS port. */
+@Integration
 class ClusterTlsPortsTest extends TwoNodes {
   private static TestAuthority ours;
   private final List<Integer> tlsPorts = new ArrayList<>();

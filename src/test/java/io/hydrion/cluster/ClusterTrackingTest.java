@@ -11,6 +11,7 @@ import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
 import io.hydrion.testing.CacheRace;
 import io.hydrion.testing.CachingClient;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import org.junit.jupiter.api.Test;
@@ -49,6 +50,7 @@ class ClusterTrackingTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(strings = {"", "BCAST"})
+  @Integration
   void proxyPort_hearsAllNodes_andTheMainPortOne(String mode) throws IOException {
     try (CachingClient plain = new CachingClient(proxyPort(first), mode);
         CachingClient direct = new CachingClient(first.port(), mode)) {
@@ -143,6 +145,7 @@ class ClusterTrackingTest extends TwoNodes {
     "BCAST, CLIENT KILL FLAGS B, *",
     "'', CLIENT PAUSE 60000, a"
   })
+  @Integration
   void brokenOrSilentFeed_invalidatesItsNodesKeys(String mode, String fault, String expected)
       throws IOException {
     try (CachingClient client = new CachingClient(proxyPort(first), mode)) {

@@ -3,11 +3,13 @@ package io.hydrion.command;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.fail;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SideBySide;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -26,11 +28,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Random commands of two connections, transactions among them, to Hydrion and to a real Redis: the
- * same replies, the same messages of keyspace events, and the same keys in the end. The system
- * property {@code hydrion.test.seed} repeats a run, {@code hydrion.test.commands} makes it longer.
+ * same replies, the same messages of keyspace events, and the same keys in the end.
  */
+@Integration
 class RandomDifferentialTest {
-  private static final int COMMANDS = TestEffort.times(10_000);
   private static final int BATCH_MAX = 40;
   private static final int DATABASES = 16;
   private static final int WAIT_MILLIS = 20_000;
@@ -73,8 +74,7 @@ class RandomDifferentialTest {
   }
 
   private static void run(int protocol, boolean hasCollections) throws IOException {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("RandomDifferentialTest RESP" + protocol + " seed " + seed);
+    long seed = TestSeed.get();
     new Run(seed, protocol, hasCollections).run();
   }
 
@@ -137,7 +137,7 @@ class RandomDifferentialTest {
       both(listener, "PSUBSCRIBE", "__key*__:*");
       both(listener, "SUBSCRIBE", "news");
       both(listener, "SSUBSCRIBE", "{a}news");
-      while (count < COMMANDS) {
+      while (count < TestEffort.times(10_000)) {
         batch(random.nextInt(3) == 0 ? b : a);
         messages();
       }

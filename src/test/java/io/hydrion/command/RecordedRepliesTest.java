@@ -6,75 +6,72 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.testing.RecordedReplies;
 import io.hydrion.testing.Transcript;
+import io.hydrion.testing.Transcript.Section;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.DynamicContainer;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicNode;
-import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.io.TempDir;
 
 /** All transcripts are answered as {@link RecordedReplies}; this needs no other server. */
 class RecordedRepliesTest {
-  private @Nullable Hydrion server;
+  /** Most of the time goes into waiting, so several files run at once, each on its own server. */
+  @AutoClose private final ExecutorService threads = Executors.newFixedThreadPool(4);
+
+  @TempDir Path directory;
 
   /** Where all values go after each command. */
   String engine() {
     return "memory";
   }
 
-  boolean runs(Transcript.Section section) {
+  boolean runs(Section section) {
     return true;
   }
 
-  private int start() {
+  private Hydrion start() throws IOException {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
-    server =
-        Hydrion.start(
-            config
-                .set("io-threads", "1") // so that it sees connections end and begin in their order
-                .set("enable-protected-configs", "yes")
-                .set("enable-debug-command", "yes")
-                .set("tier-every-value", engine())
-                .build());
-    return server.port();
-  }
-
-  @AfterEach
-  void stop() {
-    if (server != null) {
-      server.close();
-    }
+    return Hydrion.start(
+        config
+            .dir(Files.createTempDirectory(directory, "server"))
+            .set("io-threads", "1") // so that it sees connections end and begin in their order
+            .set("enable-protected-configs", "yes")
+            .set("enable-debug-command", "yes")
+            .set("tier-every-value", engine())
+            .build());
   }
 
   @TestFactory
-  Stream<DynamicNode> commands_answeredAsRecorded() throws Exception {
-    Path directory = Path.of(getClass().getResource("/transcripts").toURI());
+  List<DynamicNode> commands_answeredAsRecorded() throws Exception {
     List<Path> files;
-    try (Stream<Path> all = Files.walk(directory)) {
+    try (Stream<Path> all = Files.walk(Path.of(getClass().getResource("/transcripts").toURI()))) {
       files = all.filter(Files::isRegularFile).sorted().toList();
     }
     assertThat(files).isNotEmpty();
-    int port = start();
-    return files.stream().map(file -> tests(file, port));
+    return files.stream().map(this::tests).toList();
   }
 
-  private DynamicNode tests(Path file, int port) {
-    return DynamicContainer.dynamicContainer(
-        file.getFileName().toString(),
-        Transcript.read(file).stream()
-            .filter(this::runs)
-            .map(
-                section ->
-                    DynamicTest.dynamicTest(
-                        section.title(),
-                        () ->
-                            assertThat(
-                                    RecordedReplies.differences(
-                                        port, Files.readAllLines(file), section))
-                                .isEmpty())));
+  private DynamicNode tests(Path file) {
+    List<Section> sections = Transcript.read(file).stream().filter(this::runs).toList();
+    return TranscriptTest.tests(file, sections, threads.submit(() -> differences(file, sections)));
+  }
+
+  /** Of each section. */
+  private List<List<String>> differences(Path file, List<Section> sections) throws Exception {
+    List<String> lines = Files.readAllLines(file);
+    List<List<String>> differences = new ArrayList<>();
+    try (Hydrion server = start()) {
+      for (Section section : sections) {
+        differences.add(RecordedReplies.differences(server.port(), lines, section));
+      }
+    }
+    return differences;
   }
 }

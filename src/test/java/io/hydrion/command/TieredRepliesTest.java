@@ -1,15 +1,15 @@
 package io.hydrion.command;
 
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.Transcript;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The same replies with every value forced to disk after each command. */
-@Tag("long")
 @ParameterizedClass
 @ValueSource(strings = {"hybrid", "disk"})
+@Nightly
 class TieredRepliesTest extends RecordedRepliesTest {
   @Parameter String engine;
 

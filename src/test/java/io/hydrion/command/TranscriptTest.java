@@ -1,8 +1,10 @@
 package io.hydrion.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.fail;
+import static org.junit.jupiter.api.DynamicContainer.dynamicContainer;
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SideBySide;
@@ -22,20 +24,17 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.DynamicContainer;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicNode;
-import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Each {@link Transcript} in the resources, answered by Hydrion and by a real Redis: same bytes.
  */
-@Tag("long")
+@Integration
 public class TranscriptTest {
   private static final String NO_MESSAGE = "(no message)";
   private static final String NO_REPLY = "(no reply)";
@@ -47,46 +46,51 @@ public class TranscriptTest {
   private static final int MESSAGE_MILLIS = 1500;
   private static final int PAUSE_MILLIS = 300;
 
-  private static SideBySide servers;
+  /** Most of the time goes into waiting, so several files run at once, each on its own servers. */
+  @AutoClose private final ExecutorService threads = Executors.newFixedThreadPool(4);
 
-  @BeforeAll
-  static void start(@TempDir Path directory) throws Exception {
-    servers = SideBySide.start(directory);
-  }
-
-  @AfterAll
-  static void stop() throws Exception {
-    SideBySide.close(servers);
-  }
+  @TempDir Path directory;
 
   @TestFactory
-  Stream<DynamicNode> transcripts_answeredAsByRedis() throws Exception {
-    Path directory = Path.of(TranscriptTest.class.getResource("/transcripts").toURI());
+  List<DynamicNode> transcripts_answeredAsByRedis() throws Exception {
     List<Path> files;
-    try (Stream<Path> all = Files.list(directory)) {
+    try (Stream<Path> all = Files.list(Path.of(getClass().getResource("/transcripts").toURI()))) {
       files = all.filter(file -> file.toString().endsWith(".txt")).sorted().toList();
     }
     assertThat(files).isNotEmpty();
-    return files.stream().map(TranscriptTest::tests);
+    return files.stream().map(this::tests).toList();
   }
 
-  private static DynamicNode tests(Path file) {
+  private DynamicNode tests(Path file) {
+    List<Section> sections = Transcript.read(file);
+    return tests(file, sections, threads.submit(() -> differences(file, sections)));
+  }
+
+  /** A test for each section of a file, which passes if there is no difference for it. */
+  static DynamicNode tests(
+      Path file, List<Section> sections, Future<List<List<String>>> differences) {
     String name = file.getFileName().toString();
-    return DynamicContainer.dynamicContainer(
+    return dynamicContainer(
         name,
-        Transcript.read(file).stream()
-            .map(
-                section -> DynamicTest.dynamicTest(section.title(), () -> compare(name, section))));
+        IntStream.range(0, sections.size())
+            .mapToObj(
+                i ->
+                    dynamicTest(
+                        sections.get(i).title(),
+                        () -> assertThat(differences.get().get(i)).as(name).isEmpty())));
   }
 
-  private static void compare(String file, Section section) throws Exception {
-    List<String> differences = differences(file, section);
-    if (!differences.isEmpty()) {
-      fail(differences.size() + " lines differ:\n" + String.join("\n", differences));
+  private List<List<String>> differences(Path file, List<Section> sections) throws Exception {
+    List<List<String>> differences = new ArrayList<>();
+    try (SideBySide servers = SideBySide.start(Files.createTempDirectory(directory, "servers"))) {
+      for (Section section : sections) {
+        differences.add(differences(servers, section));
+      }
     }
+    return differences;
   }
 
-  private static List<String> differences(String file, Section section) throws Exception {
+  private static List<String> differences(SideBySide servers, Section section) throws Exception {
     List<String> theirs;
     List<String> ours;
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -101,9 +105,7 @@ public class TranscriptTest {
       boolean equal = equal(line.mode(), theirs.get(i), ours.get(i));
       if (equal == (line.reason() != null)) {
         differences.add(
-            file
-                + ":"
-                + line.number()
+            line.number()
                 + ": "
                 + (line.connection() == 0 ? "" : "[" + line.connection() + "] ")
                 + line.text()

@@ -4,9 +4,10 @@ import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.USER;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The same questions to Hydrion's settings and to a redis-server. */
+@Integration
 class RedisDifferentialTest {
   /** Differ on purpose, or follow Redis 7.4 where it left 7.0. */
   private static final Set<String> DIFFERENT_DEFAULT =
@@ -80,12 +82,10 @@ class RedisDifferentialTest {
 
   @BeforeAll
   static void start() throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "no redis-server on PATH to compare with");
     int port = RealRedis.freePort();
     redis =
         RealRedis.start(directory, port, "--port", "" + port, "--enable-protected-configs", "yes");
     redis.call("CLIENT", "NO-EVICT", "ON");
-    redis.assumeReference();
     ours =
         new Settings(
             Config.builder()
@@ -177,8 +177,7 @@ class RedisDifferentialTest {
 
   @Test
   void configSet_randomValues_answerAlike() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("configSet_randomValues_answerAlike seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     List<Directive<?>> rows = new ArrayList<>();
     for (Directive<?> directive : Directive.all()) {

@@ -2,17 +2,14 @@ package io.hydrion.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
-import java.io.File;
-import java.nio.file.Files;
+import io.hydrion.testing.Program;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
 import org.jspecify.annotations.Nullable;
 import org.openqa.selenium.By;
@@ -40,11 +37,10 @@ final class Browser implements AutoCloseable {
 
   private final ChromeDriver driver;
 
-  /** Skips the test if the programs are missing. */
   Browser() {
     ChromeOptions options =
         new ChromeOptions()
-            .setBinary(program("chromium"))
+            .setBinary(Program.CHROMIUM.path().toFile())
             .addArguments("--headless", "--disable-gpu", "--no-proxy-server")
             .addArguments("--window-size=1400,1000", "--disable-dev-shm-usage");
     if (System.getProperty("user.name").equals("root")) {
@@ -54,20 +50,10 @@ final class Browser implements AutoCloseable {
     driver =
         new ChromeDriver(
             new ChromeDriverService.Builder()
-                .usingDriverExecutable(program("chromedriver"))
+                .usingDriverExecutable(Program.CHROMEDRIVER.path().toFile())
                 .withTimeout(Duration.ofMinutes(1))
                 .build(),
             options);
-  }
-
-  private static File program(String name) {
-    List<Path> found =
-        Stream.of(System.getenv("PATH").split(File.pathSeparator))
-            .map(folder -> Path.of(folder, name))
-            .filter(Files::isExecutable)
-            .toList();
-    assumeTrue(!found.isEmpty(), "needs " + name);
-    return found.getFirst().toFile();
   }
 
   static void eventually(ThrowingRunnable check) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.HydrionClient;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -15,12 +16,11 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 
 /** A browser for each class of tests, and a server for each test. */
-@Tag("long")
 @Timeout(180)
+@Integration
 abstract class ConsoleFixture {
   @AutoClose static Browser browser;
 

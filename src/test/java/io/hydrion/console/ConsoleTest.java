@@ -545,7 +545,6 @@ class ConsoleTest extends ConsoleFixture {
   }
 
   @Test
-  @SuppressWarnings("try") // one node is closed early
   void cluster_isShownAndUsedAcrossFailovers(@TempDir Path folder) throws IOException {
     try (Hydrion own = startNode(folder);
         Hydrion primary = startNode(folder);

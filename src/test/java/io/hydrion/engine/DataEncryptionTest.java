@@ -16,6 +16,7 @@ import io.hydrion.cli.Keygen;
 import io.hydrion.cli.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.util.io.EncryptionKeys;
@@ -354,6 +355,7 @@ class DataEncryptionTest {
   }
 
   @Test
+  @Integration
   void clusterState_isEncrypted_andMigrated() throws IOException {
     String[] cluster = {"cluster-enabled", "yes", "cluster-secret", "secret"};
     try (Hydrion node = start("", cluster)) {

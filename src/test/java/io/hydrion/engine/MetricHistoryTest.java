@@ -9,6 +9,7 @@ import io.hydrion.command.info.MetricHistory;
 import io.hydrion.config.Config;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.FileDisk;
@@ -92,6 +93,7 @@ class MetricHistoryTest {
   }
 
   @Test
+  @Integration
   void refusalForLackOfMemory_isAWarningForAMinute() {
     client.set("a", "x");
     client.configSet("maxmemory", "1");
@@ -109,6 +111,7 @@ class MetricHistoryTest {
   }
 
   @Test
+  @Integration
   void server_samplesByItself() {
     await()
         .atMost(TwoNodes.PATIENCE)

@@ -20,6 +20,7 @@ import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.store.Keyspace;
 import io.hydrion.testing.TestClient;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
@@ -137,8 +138,7 @@ class CommandExecutorTest {
       all[i + 1] = account(i);
       client.call("SET", account(i), "1000");
     }
-    long seed = System.nanoTime();
-    System.out.println("ExecutionTest seed " + seed);
+    long seed = TestSeed.get();
     AtomicBoolean isOver = new AtomicBoolean();
     try (ExecutorService threads = Executors.newFixedThreadPool(5)) {
       List<Future<?>> movers = new ArrayList<>();

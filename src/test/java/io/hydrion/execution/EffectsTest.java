@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LoggedCommands;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * What commands leave in the append log: the same as in that of a real Redis. Times may be a little
  * apart.
  */
+@Integration
 class EffectsTest {
   private static final int WAIT_MILLIS = 20_000;
 

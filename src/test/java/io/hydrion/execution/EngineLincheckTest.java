@@ -19,6 +19,7 @@ import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -41,7 +42,7 @@ import org.junit.jupiter.api.Test;
 
 /** What the engine's threads share, against the same without threads. */
 @Tag("lincheck")
-@Tag("long")
+@Nightly
 class EngineLincheckTest {
   private static final ManualClock CLOCK = new ManualClock();
 

@@ -15,6 +15,7 @@ import io.hydrion.store.ShardLocks;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -202,8 +203,7 @@ class StripesTest {
   @Test
   void transfersScriptsAndSnapshots_stayAtomic_whileTheLocksChange() throws Exception {
     start("shards-max", "64", "busy-reply-threshold", "0");
-    long seed = System.nanoTime();
-    System.out.println("seed " + seed);
+    long seed = TestSeed.get();
     Stream.of(ACCOUNTS).forEach(account -> client.set(account, "0"));
     String reaching = "redis.call('decr', KEYS[1]) redis.call('incr', ARGV[1])";
     int rounds = TestEffort.times(1500);

@@ -3,6 +3,7 @@ package io.hydrion.limits;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -23,6 +24,7 @@ class AddressLimitsTest extends LimitedServer {
   }
 
   @Test
+  @Integration
   void deniedHttpClient_thatSendsNothing_isClosed() throws IOException {
     start("ip-deny", "127.0.0.1");
     assertThat(exchange("127.0.0.1", server.httpPort(), "")).isEmpty();

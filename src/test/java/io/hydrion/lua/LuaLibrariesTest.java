@@ -1,9 +1,8 @@
 package io.hydrion.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.Integration;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,6 +54,7 @@ class LuaLibrariesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"string.txt", "table.txt", "math.txt"})
+  @Integration
   void transcript_isWhatRealLuaSays(String file) throws Exception {
     List<String> expressions = every(0, file);
     compare(expressions, every(1, file), ExpressionGenerator.realLua(expressions));
@@ -62,8 +62,8 @@ class LuaLibrariesTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"cjson.txt", "cmsgpack.txt", "struct.txt", "bit.txt"})
+  @Integration
   void transcript_isWhatRealRedisSays(String file, @TempDir Path directory) throws Exception {
-    assumeTrue(RealRedis.isInstalled());
     List<String> expressions = every(0, file);
     compare(expressions, every(1, file), ExpressionGenerator.realRedis(directory, expressions));
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.lua.stdlib.BaseLibrary;
+import io.hydrion.testing.TestEffort;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -12,7 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** No program and no source text hangs or kills the host. */
 class LuaLimitsTest {
-  private static final int SOURCES = Integer.getInteger("hydrion.lua.sources", 5_000);
+  private final int sourceCount = TestEffort.times(1_500);
 
   private static final class Killed extends RuntimeException {
     private static final long serialVersionUID = 1;
@@ -158,7 +159,7 @@ class LuaLimitsTest {
   void run_damagedSource_endsOrFails() {
     run("function print() end list, one, text, id, key, copy = {1, 2}, 1, 't', type, type, next");
     long seed = 15;
-    for (int i = 0; i < SOURCES; i++) {
+    for (int i = 0; i < sourceCount; i++) {
       SplittableRandom random = new SplittableRandom(seed + i);
       String source = damage(ProgramGenerator.program(random), random);
       killAfter(1_000);

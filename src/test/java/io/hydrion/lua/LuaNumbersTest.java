@@ -3,6 +3,8 @@ package io.hydrion.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.lua.stdlib.FormatConversion;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,9 +59,9 @@ class LuaNumbersTest {
   }
 
   @Test
+  @Integration
   void put_isWhatRealLuaSays() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("LuaNumbersTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     List<String> questions = new ArrayList<>();
     List<String> answers = new ArrayList<>();
@@ -123,9 +125,9 @@ class LuaNumbersTest {
   }
 
   @Test
+  @Integration
   void parse_readsWhatRealLuaReads() throws Exception {
-    long seed = System.nanoTime();
-    System.out.println("LuaNumbersTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     String[] parts = {
       "0",

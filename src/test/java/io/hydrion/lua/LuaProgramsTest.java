@@ -2,6 +2,7 @@ package io.hydrion.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,6 +25,7 @@ class LuaProgramsTest {
   /** {@code lua5.1} in this folder writes the texts anew. */
   @ParameterizedTest
   @ValueSource(strings = {"errors", "language", "coroutines", "tables"})
+  @Integration
   void run_programOnLua51_printsWhatIsRecorded(String name) throws Exception {
     String program = LuaFiles.resource(name + ".lua");
     String source =

@@ -1,9 +1,9 @@
 package io.hydrion.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Random calls of the libraries, with nonsense among them: here as in a real Lua. */
+@Integration
 class RandomExpressionsTest {
   private static final int COUNT = 20_000;
 
@@ -81,8 +82,7 @@ class RandomExpressionsTest {
   private final Random random;
 
   RandomExpressionsTest() {
-    long seed = System.nanoTime();
-    System.out.println("RandomExpressionsTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
   }
 
@@ -120,7 +120,6 @@ class RandomExpressionsTest {
 
   @Test
   void conversions_areThoseOfRealRedis(@TempDir Path directory) throws Exception {
-    assumeTrue(RealRedis.isInstalled());
     List<String> expressions = generate(this::conversion);
     compare(expressions, ExpressionGenerator.realRedis(directory, expressions));
   }

@@ -2,18 +2,18 @@ package io.hydrion.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Random programs print the same as on Debian's {@code lua5.1}. {@code -Dhydrion.lua.programs=N}
- * runs that many of them, {@code -Dhydrion.lua.seed=N} others.
- */
+/** Random programs print the same as on Debian's {@code lua5.1}. */
+@Integration
 class RandomProgramsTest {
-  private static final int PROGRAMS = Integer.getInteger("hydrion.lua.programs", 10_000);
-  private static final long SEED = Long.getLong("hydrion.lua.seed", 1);
+  private final int programCount = TestEffort.times(10_000);
   private static final int BATCH = 500;
 
   /** Compiling takes much longer than running so small a program. */
@@ -22,7 +22,7 @@ class RandomProgramsTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void run_randomProgram_printsWhatLuaPrints(boolean isCompiled) throws Exception {
-    int programs = isCompiled ? PROGRAMS / COMPILED_SHARE : PROGRAMS;
+    int programs = isCompiled ? programCount / COMPILED_SHARE : programCount;
     for (int first = 0; first < programs; first += BATCH) {
       StringBuilder batch = new StringBuilder(LuaFiles.resource("random.lua"));
       for (int i = first; i < Math.min(programs, first + BATCH); i++) {
@@ -40,7 +40,7 @@ class RandomProgramsTest {
   }
 
   private static String program(int index) {
-    return ProgramGenerator.program(new SplittableRandom(SEED + index));
+    return ProgramGenerator.program(new SplittableRandom(TestSeed.get() + index));
   }
 
   private static void compare(List<String> expected, List<String> actual) {
@@ -52,7 +52,7 @@ class RandomProgramsTest {
       if (i >= actual.size() || !expected.get(i).equals(actual.get(i))) {
         String source = program.isEmpty() ? "" : program(Integer.parseInt(program));
         assertThat(i < actual.size() ? actual.get(i) : "the end")
-            .as("line %d, seed %d, program %s:%n%s", i, SEED, program, source)
+            .as("line %d, seed %d, program %s:%n%s", i, TestSeed.get(), program, source)
             .isEqualTo(expected.get(i));
       }
     }

@@ -1,38 +1,29 @@
 package io.hydrion.lua;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
-import java.io.File;
+import io.hydrion.testing.Program;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 
 /** Debian's {@code lua5.1}, which tells what is right. */
 final class RealLua {
   private RealLua() {}
 
-  static boolean isInstalled() {
-    return Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
-        .anyMatch(directory -> Files.isExecutable(Path.of(directory, "lua5.1")));
-  }
-
   /**
-   * What a program prints, line by line, one character a byte. Skips the test where there is no
-   * {@code lua5.1}.
+   * What a program prints, line by line, one character a byte.
    *
    * @param input what the program finds on its standard input
    */
   static List<String> run(String program, List<String> input) throws Exception {
-    assumeTrue(isInstalled());
     Path file = Files.createTempFile("hydrion", ".lua");
     Path data = Files.createTempFile("hydrion", ".txt");
     try {
       Files.writeString(file, program, StandardCharsets.ISO_8859_1);
       Files.write(data, input, StandardCharsets.ISO_8859_1);
       Process process =
-          new ProcessBuilder("lua5.1", file.toString())
+          Program.LUA
+              .command(file.toString())
               .redirectInput(data.toFile())
               .redirectErrorStream(true)
               .start();

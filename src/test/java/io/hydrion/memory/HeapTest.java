@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.lang.management.ManagementFactory;
@@ -17,6 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 /** What still works when the slabs have taken all of the heap that they may. */
+@Nightly
 class HeapTest {
   @Test
   void ordinaryCommands_workInAFullHeap() throws Exception {

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.LargeAllocations;
+import io.hydrion.testing.Nightly;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Commands on one server; see {@link LargeAllocations}. */
+@Nightly
 class LargeAllocationsTest extends CommandTest {
   static final String COMMANDS =
       """

@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.LargeAllocations;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.StoreServers;
 import java.io.IOException;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Values on their way to replicas, from files, and to and from disk; see {@link LargeAllocations}.
  */
+@Nightly
 class LargeTransfersTest extends StoreServers {
   private static final String VALUES =
       """

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.event.proto.Proto;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Vertx;
@@ -39,6 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Requests with large values reuse their memory. In the cases, {@code @} stands for a value. */
+@Nightly
 class LargeValueGarbageTest {
   private static final int[] SIZES = {200_000, 1_500_000};
 

@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -72,8 +74,7 @@ class SlabAllocatorTest {
 
   @Test
   void randomSpans_neverOverlap_andCoalesceCompletely() {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("SlabAllocatorTest seed " + seed);
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     Span[] spans = new Span[100];
     for (int step = 0; step < 10_000; step++) {
@@ -171,6 +172,7 @@ class SlabAllocatorTest {
 
   @ParameterizedTest
   @CsvSource({"1, 8, 20", "8, 14, 20", "1, 20, 20"})
+  @Integration
   void largeValuesOfMixedSizes_mostlyReuseSlabs(int leastMb, int mostMb, int newPercentMax) {
     slabs.prepareOn(tasks::add);
     SplittableRandom random = new SplittableRandom(1);

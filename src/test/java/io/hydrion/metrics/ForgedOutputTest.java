@@ -3,7 +3,6 @@ package io.hydrion.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
@@ -11,8 +10,8 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
-import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SideBySide;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
@@ -54,8 +53,8 @@ class ForgedOutputTest {
   }
 
   @Test
+  @Integration
   void errorsAndClientLabels_areShownAsByRedis() throws Exception {
-    assumeTrue(RealRedis.isInstalled());
     try (SideBySide both = SideBySide.start(directory);
         WireClient ours = new WireClient(both.hydrionPort());
         WireClient redis = new WireClient(both.redisPort)) {
@@ -140,6 +139,7 @@ class ForgedOutputTest {
   }
 
   @Test
+  @Integration
   void announcedAddress_addsNoNode() {
     try (HttpServerFixture http = new HttpServerFixture("cluster-enabled", "yes")) {
       http.server.client().call("CONFIG", "SET", "cluster-announce-ip", "a b\nc");

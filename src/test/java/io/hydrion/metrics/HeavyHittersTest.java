@@ -2,6 +2,7 @@ package io.hydrion.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
 import java.util.List;
@@ -35,8 +36,7 @@ class HeavyHittersTest {
   /** A hundred times as many keys as fit; each heavy one has one in 200 of all weights. */
   @Test
   void top_amongManyKeys_hasTheHeavyOnes() {
-    long seed = System.nanoTime();
-    System.out.println("HeavyKeysTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     Map<String, Long> exact = new HashMap<>();
     for (int i = 0; i < 1_000_000; i++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.sun.management.ThreadMXBean;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -223,7 +224,7 @@ class RespDecoderTest {
 
   @Test
   void validStream_splitAnywhere_givesTheSameCommands() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < 10; round++) {
       RespSamples.Stream stream = RespSamples.valid(random, 6, true);
@@ -240,7 +241,7 @@ class RespDecoderTest {
 
   @Test
   void validStream_splitOftenAtRandom_givesTheSameCommands() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < ROUNDS; round++) {
       RespSamples.Stream stream = RespSamples.valid(random, 50, true);
@@ -264,7 +265,7 @@ class RespDecoderTest {
   /** Splits change nothing about a stream that goes wrong, either: same commands, same error. */
   @Test
   void hostileStream_neverThrows_andMeansTheSameHoweverItIsSplit() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     assertTimeoutPreemptively(
         Duration.ofSeconds(60),
@@ -334,7 +335,7 @@ class RespDecoderTest {
 
   @Test
   void validStreams_decodeAsNettysDecoderDoes() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < ROUNDS; round++) {
       byte[] bytes = RespSamples.valid(random, 30, false).bytes();
@@ -349,7 +350,7 @@ class RespDecoderTest {
         new EmbeddedChannel(
             new RedisDecoder(64 * 1024, FixedRedisMessagePool.INSTANCE, true),
             new RedisBulkStringAggregator(),
-            new RedisArrayAggregator());
+            new RedisArrayAggregator(1 << 20, 8));
     channel.writeInbound(Unpooled.wrappedBuffer(stream));
     List<List<String>> commands = new ArrayList<>();
     for (RedisMessage message; (message = channel.readInbound()) != null; ) {

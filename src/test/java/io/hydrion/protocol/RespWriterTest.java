@@ -3,6 +3,7 @@ package io.hydrion.protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -152,7 +153,7 @@ class RespWriterTest {
 
   @Test
   void randomReplies_areReadBackAsTheyWereWritten() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < 2000; round++) {
       boolean resp3 = random.nextBoolean();
@@ -249,7 +250,7 @@ class RespWriterTest {
 
   @Test
   void resp2Replies_areWrittenAsNettysEncoderDoes() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < 500; round++) {
       RespWriter writer = new RespWriter();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever a primary sends, its replica keeps its keys, serves them, and tries again. */
+@Integration
 class HostilePrimaryTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String ID = "0123456789012345678901234567890123456789";

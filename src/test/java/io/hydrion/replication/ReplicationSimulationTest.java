@@ -6,9 +6,11 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestClient;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +19,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -25,9 +26,9 @@ import org.junit.jupiter.api.Test;
  * fall silent at every phase. At any time a replica has what the primary had at some earlier time,
  * and once the network works all have the same keys.
  */
-@Tag("long")
+@Integration
 class ReplicationSimulationTest {
-  private static final int SEEDS = TestEffort.times(1_000);
+  private final int seedCount = TestEffort.times(1_000);
   private static final int STEPS = 5;
 
   /** How many keys tell of the latest changes. */
@@ -114,16 +115,15 @@ class ReplicationSimulationTest {
 
   @Test
   void replicas_haveWhatThePrimaryHad() {
-    long first = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("ReplicationSimulationTest seed " + first);
+    long first = TestSeed.get();
     try (network) {
-      for (int i = 0; i < SEEDS; i++) {
+      for (int i = 0; i < seedCount; i++) {
         seed = first + i;
         run(new SplittableRandom(seed));
       }
       Replicas replicas = primary.replication().replicas();
-      assertThat(replicas.copied()).isGreaterThan(SEEDS / 10);
-      assertThat(replicas.resumed()).isGreaterThan(SEEDS / 10);
+      assertThat(replicas.copied()).isGreaterThan(seedCount / 10);
+      assertThat(replicas.resumed()).isGreaterThan(seedCount / 10);
     }
   }
 

@@ -2,17 +2,19 @@ package io.hydrion.replication;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.persistence.lifecycle.ReplayedLogTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,7 +33,6 @@ import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,7 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * transactions and scripts, whatever happens to their connections.
  */
 public class ReplicationTest {
-  private static final int COMMANDS = TestEffort.times(200);
+  private final int commandCount = TestEffort.times(200);
   private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final String OWN = "hydrion";
   private static final int DATABASES = 16;
@@ -60,17 +61,12 @@ public class ReplicationTest {
 
   @TempDir Path directory;
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final List<AutoCloseable> servers = new ArrayList<>();
 
   /** Redis 7.0 prints scores with more digits, so its digests of sorted sets differ. */
   private boolean hasOtherDigests;
-
-  @BeforeEach
-  void tellSeed() {
-    System.out.println("ReplicationTest seed " + seed);
-  }
 
   @AfterEach
   void stop() throws Exception {
@@ -87,7 +83,6 @@ public class ReplicationTest {
       servers.add(server);
       return server.port();
     }
-    assumeTrue(RealRedis.isInstalled(make), make + " is not installed");
 
     int port = RealRedis.freePort();
     List<String> arguments = new ArrayList<>();
@@ -97,9 +92,10 @@ public class ReplicationTest {
     for (int i = 0; i < settings.length; i += 2) {
       arguments.addAll(List.of("--" + settings[i], settings[i + 1]));
     }
-    RealRedis server = RealRedis.startProgram(make, own, port, arguments.toArray(String[]::new));
+    Program program = Program.valueOf(make);
+    RealRedis server = RealRedis.startProgram(program, own, port, arguments.toArray(String[]::new));
     servers.add(server);
-    hasOtherDigests |= !make.equals(RealRedis.VALKEY) && !server.isReference();
+    hasOtherDigests |= program != Program.VALKEY_SERVER && !server.isReference();
     return port;
   }
 
@@ -215,15 +211,20 @@ public class ReplicationTest {
     assertThat(replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort)).startsWith("+OK");
   }
 
+  @Test
+  void replica_hasTheSameKeys() throws Exception {
+    replica_hasTheSameKeys(OWN, OWN);
+  }
+
+  @Integration
   @ParameterizedTest
   @CsvSource({
-    "hydrion, hydrion",
-    "redis-server, hydrion",
-    "valkey-server, hydrion",
-    "system-redis, hydrion",
-    "hydrion, system-redis",
-    "hydrion, redis-server",
-    "hydrion, valkey-server"
+    "REDIS_SERVER, hydrion",
+    "VALKEY_SERVER, hydrion",
+    "SYSTEM_REDIS, hydrion",
+    "hydrion, SYSTEM_REDIS",
+    "hydrion, REDIS_SERVER",
+    "hydrion, VALKEY_SERVER"
   })
   void replica_hasTheSameKeys(String primaryMake, String replicaMake) throws Exception {
     int primaryPort = start(primaryMake);
@@ -232,15 +233,15 @@ public class ReplicationTest {
         RawSocket replica = new RawSocket(replicaPort);
         RawSocket client = new RawSocket(primaryPort)) {
       List<String> leftOut = hasOtherDigests && primaryMake.equals(OWN) ? CONSUMING : List.of();
-      change(client, COMMANDS, leftOut);
+      change(client, commandCount, leftOut);
       follow(replica, primaryPort);
-      change(client, COMMANDS, leftOut);
+      change(client, commandCount, leftOut);
       awaitLink(replica);
       awaitSame(primary, replica);
       for (int i = 0; i < TestEffort.times(1); i++) {
-        change(client, COMMANDS / 4, List.of());
+        change(client, commandCount / 4, List.of());
         assertThat(primary.call("CLIENT", "KILL", "TYPE", "replica")).isEqualTo(":1\r\n");
-        change(client, COMMANDS / 4, List.of());
+        change(client, commandCount / 4, List.of());
         soon().until(() -> info(primary, "connected_slaves").equals("1"));
         awaitLink(replica);
       }
@@ -253,12 +254,14 @@ public class ReplicationTest {
     }
   }
 
+  @Test
+  void chainedReplica_followsThroughTheMiddle() throws Exception {
+    chainedReplica_followsThroughTheMiddle(OWN, OWN, OWN);
+  }
+
+  @Integration
   @ParameterizedTest
-  @CsvSource({
-    "hydrion, hydrion, hydrion",
-    "system-redis, hydrion, valkey-server",
-    "hydrion, redis-server, hydrion"
-  })
+  @CsvSource({"SYSTEM_REDIS, hydrion, VALKEY_SERVER", "hydrion, REDIS_SERVER, hydrion"})
   void chainedReplica_followsThroughTheMiddle(
       String primaryMake, String middleMake, String lastMake) throws Exception {
     int primaryPort = start(primaryMake);
@@ -270,15 +273,15 @@ public class ReplicationTest {
       follow(middle, primaryPort);
       awaitLink(middle);
       follow(last, middlePort);
-      change(primary, COMMANDS);
+      change(primary, commandCount);
       awaitLink(last);
-      change(primary, COMMANDS);
+      change(primary, commandCount);
       awaitSame(primary, last);
 
       // The middle takes over: the last server goes on with it, and needs no copy.
       long copies = Long.parseLong(info(middle, "stats", "sync_full"));
       assertThat(middle.call("REPLICAOF", "NO", "ONE")).startsWith("+OK");
-      change(middle, COMMANDS);
+      change(middle, commandCount);
       awaitLink(last);
       awaitSame(middle, last);
       assertThat(info(middle, "stats", "sync_full")).isEqualTo(Long.toString(copies));
@@ -288,6 +291,28 @@ public class ReplicationTest {
       follow(primary, middlePort);
       awaitLink(primary);
       awaitSame(middle, primary);
+    }
+  }
+
+  /** As milliseconds, these once overflowed to a time in the past. */
+  @Test
+  @Integration
+  void longestTimeouts_neverEnd() throws Exception {
+    String longest = "" + Integer.MAX_VALUE;
+    String[] settings = {"repl-timeout", longest, "repl-ping-replica-period", longest};
+    int primaryPort = start(OWN, settings);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(start(OWN, settings))) {
+      primary.call("SET", "a", "1");
+      replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort);
+      await().atMost(PATIENCE).until(() -> replica.call("GET", "a").equals("$1\r\n1\r\n"));
+      await()
+          .during(Duration.ofMillis(1500)) // the primary looks at its replicas once a second
+          .until(
+              () -> primary.call("INFO"),
+              info ->
+                  info.contains("connected_slaves:1\r") && info.contains("master_repl_offset:0\r"));
+      assertThat(primary.call("INFO", "stats")).contains("sync_full:1\r", "sync_partial_ok:0\r");
     }
   }
 
@@ -304,7 +329,7 @@ public class ReplicationTest {
       soon().until(() -> info(primary, "connected_slaves").equals("0"));
       for (int i = 0; i < 8; i++) {
         assertThat(primary.call("SET", "" + i, large)).startsWith("+OK");
-        change(primary, COMMANDS / 20);
+        change(primary, commandCount / 20);
       }
       follow(replica, primaryPort);
       awaitLink(replica);
@@ -313,8 +338,14 @@ public class ReplicationTest {
     }
   }
 
+  @Test
+  void keysOfAWritableReplica_expireThere() throws Exception {
+    keysOfAWritableReplica_expireThere(OWN);
+  }
+
+  @Integration
   @ParameterizedTest
-  @ValueSource(strings = {"hydrion", "redis-server"})
+  @ValueSource(strings = {"REDIS_SERVER"})
   void keysOfAWritableReplica_expireThere(String make) throws Exception {
     int primaryPort = start(OWN);
     int replicaPort = start(make, "replica-read-only", "no");
@@ -343,7 +374,7 @@ public class ReplicationTest {
         RawSocket replica = new RawSocket(replicaPort)) {
       follow(replica, primaryPort);
       awaitLink(replica);
-      for (int i = 0; i < COMMANDS; i++) {
+      for (int i = 0; i < commandCount; i++) {
         primary.send("MULTI");
         primary.send("INCR", "one");
         primary.send("INCR", "other");
@@ -373,13 +404,13 @@ public class ReplicationTest {
           RawSocket client = new RawSocket(replica.port())) {
         follow(client, primaryPort);
         awaitLink(client);
-        change(primary, COMMANDS);
+        change(primary, commandCount);
         assertThat(primary.call("SELECT", "5")).startsWith("+OK");
         assertThat(primary.call("SET", "before", "1")).startsWith("+OK");
         awaitSame(primary, client);
       }
       assertThat(primary.call("SET", "after", "1")).startsWith("+OK"); // the stream has selected 5
-      change(primary, COMMANDS);
+      change(primary, commandCount);
       String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort};
       try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
           RawSocket client = new RawSocket(replica.port())) {
@@ -403,7 +434,7 @@ public class ReplicationTest {
           follow(replica, primary.port());
           awaitLink(replica);
           client.call("INCR", "brief"); // has expired meanwhile, here and there
-          change(client, COMMANDS);
+          change(client, commandCount);
           awaitSame(client, replica);
           assertThat(info(client, "stats", "sync_full")).isEqualTo(round == 0 ? "1" : "0");
           client.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
@@ -427,11 +458,11 @@ public class ReplicationTest {
         follow(replica, primary.port());
         awaitLink(replica);
         follow(replica, RealRedis.freePort()); // where nobody is
-        change(client, COMMANDS);
+        change(client, commandCount);
       }
       try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings, more));
           RawSocket client = new RawSocket(primary.port())) {
-        change(client, COMMANDS);
+        change(client, commandCount);
         follow(replica, primary.port());
         awaitLink(replica);
         awaitSame(client, replica);
@@ -472,6 +503,7 @@ public class ReplicationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void killedReplica_getsWhatItLacks(String how) throws Exception {
     int primaryPort = start(OWN);
     Path own = Files.createDirectories(directory.resolve("own"));
@@ -483,7 +515,7 @@ public class ReplicationTest {
         try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
             RawSocket client = new RawSocket(replica.port())) {
           awaitLink(client);
-          change(primary, COMMANDS);
+          change(primary, commandCount);
           awaitSame(primary, client);
           primary.call("SELECT", "5");
           primary.call("INCR", "once");
@@ -503,8 +535,14 @@ public class ReplicationTest {
     }
   }
 
+  @Test
+  void failover_swapsTheRoles() throws Exception {
+    failover_swapsTheRoles(OWN);
+  }
+
+  @Integration
   @ParameterizedTest
-  @ValueSource(strings = {"hydrion", "redis-server", "valkey-server"})
+  @ValueSource(strings = {"REDIS_SERVER", "VALKEY_SERVER"})
   void failover_swapsTheRoles(String make) throws Exception {
     int firstPort = start(OWN);
     int otherPort = start(make);
@@ -513,19 +551,19 @@ public class ReplicationTest {
       assertThat(first.call("FAILOVER")).startsWith("-ERR FAILOVER requires connected replicas.");
       follow(other, firstPort);
       awaitLink(other);
-      change(first, COMMANDS);
+      change(first, commandCount);
 
       assertThat(first.call("FAILOVER", "TO", "127.0.0.1", "" + otherPort)).startsWith("+OK");
       soon().until(() -> info(other, "role").equals("master"));
       awaitLink(first);
       assertThat(first.call("SET", "a", "1")).startsWith("-READONLY");
-      change(other, COMMANDS);
+      change(other, commandCount);
       awaitSame(other, first);
 
       soon().until(() -> other.call("FAILOVER").startsWith("+OK"));
       soon().until(() -> info(first, "role").equals("master"));
       awaitLink(other);
-      change(first, COMMANDS);
+      change(first, commandCount);
       awaitSame(first, other);
       assertThat(info(first, "stats", "sync_full")).isEqualTo("1");
     }
@@ -533,8 +571,9 @@ public class ReplicationTest {
 
   /** The steps of docs/tour.md, while a client counts: it moves on when Redis refuses a write. */
   @Test
+  @Integration
   void movingFromRedisUnderLoad_losesNothing() throws Exception {
-    int oldPort = start("redis-server");
+    int oldPort = start("REDIS_SERVER");
     int newPort = start(OWN);
     try (RawSocket old = new RawSocket(oldPort);
         RawSocket next = new RawSocket(newPort);
@@ -581,6 +620,7 @@ public class ReplicationTest {
   }
 
   @Test
+  @Integration
   void changesForAnAbsentReplica_areKeptForALimitedTime() throws Exception {
     int primaryPort = start(OWN, "repl-backlog-size", "16kb");
     try (RawSocket primary = new RawSocket(primaryPort);
@@ -619,6 +659,7 @@ public class ReplicationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void replicaThatIsBehind_logsAndPassesOnWhatItAppliesInParallel(String format) throws Exception {
     int primaryPort = start(OWN);
     int middlePort = start(OWN, "io-threads", "3", "appendonly", "yes", "log-format", format);
@@ -632,7 +673,7 @@ public class ReplicationTest {
       soon().until(() -> info(middle, "persistence", "aof_rewrite_in_progress").equals("0"));
       middle.call("CLIENT", "PAUSE", "600000", "WRITE");
       for (int i = 0; i < 10; i++) {
-        change(primary, COMMANDS);
+        change(primary, commandCount);
         count(primary, List.of("n0", "n1", "n2", "n3", "n4", "n5"), 200);
       }
       middle.call("CLIENT", "UNPAUSE");

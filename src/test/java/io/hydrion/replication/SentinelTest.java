@@ -2,9 +2,9 @@ package io.hydrion.replication;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
@@ -29,6 +29,7 @@ import redis.clients.jedis.RedisSentinelClient;
  * Redis's Sentinel finds the replicas of a primary, replaces it, and takes it back as a replica.
  * Jedis and Lettuce follow it.
  */
+@Integration
 class SentinelTest {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
@@ -68,7 +69,6 @@ class SentinelTest {
 
   @Test
   void deadPrimary_isReplaced() throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     int port = RealRedis.freePort();
     Hydrion primary = start(port);
     String[] following = {"replicaof", "127.0.0.1 " + port};

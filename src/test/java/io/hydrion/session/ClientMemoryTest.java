@@ -6,6 +6,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -163,7 +164,7 @@ class ClientMemoryTest {
     for (int i = 0; i < 20; i++) {
       clients.add(new Client(0));
     }
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     try (ExecutorService threads = Executors.newFixedThreadPool(4)) {
       List<Future<?>> running = new ArrayList<>();
       for (int t = 0; t < 4; t++) {

@@ -2,7 +2,9 @@ package io.hydrion.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,14 +12,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the {@link Simulation}. {@code -Dhydrion.test.seed} repeats a run. */
-@Tag("long")
+/** Runs the {@link Simulation}. */
+@Integration
 class SimulationTest {
-  private static final int RUNS = TestEffort.times(8);
+  private final int runCount = TestEffort.times(8);
 
   /**
    * The simulation needs a JVM of its own: it schedules virtual threads, abandons those of killed
@@ -34,16 +35,15 @@ class SimulationTest {
 
   @Test
   void overlappingFaults_breakNoInvariant() throws Exception {
-    long first = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("SimulationTest seed " + first);
+    long first = TestSeed.get();
 
-    List<String> lines = simulate(first, RUNS);
+    List<String> lines = simulate(first, runCount);
 
     lines.forEach(System.out::println);
     assertThat(lines.getLast()).startsWith("covered: ").doesNotContainPattern("=0\\b");
     assertThat(lines)
         .as("the last run, repeated alone")
-        .contains(simulate(first + RUNS - 1, 1).getFirst());
+        .contains(simulate(first + runCount - 1, 1).getFirst());
   }
 
   private List<String> simulate(long firstSeed, int runs) throws Exception {

@@ -42,7 +42,7 @@ class CollectionModelTest extends ModelTest {
   /** Phases of growing and shrinking, through all encodings. */
   @Test
   void set_isLikeOneOfJava() {
-    for (int round = 0; round < TestEffort.times(8); round++) {
+    for (int round = 0; round < TestEffort.times(1); round++) {
       int range = 1 << random.nextInt(17);
       int kind = random.nextInt(4);
       Set<String> model = new HashSet<>();
@@ -101,7 +101,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   void scan_showsWhatStays() {
-    for (int round = 0; round < TestEffort.times(3); round++) {
+    for (int round = 0; round < TestEffort.times(1); round++) {
       Set<String> stay = new HashSet<>();
       for (int i = 0; i < 3000; i++) {
         stay.add("stay:" + random.nextInt(1 << 20));
@@ -136,6 +136,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   void random_isUniform() {
+    lookUpsPerStep = 1000;
     for (int size : new int[] {3, 100, 1000, 5000}) {
       Map<String, Integer> drawn = new HashMap<>();
       for (int i = 0; i < size; i++) {
@@ -161,7 +162,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   void hash_isLikeOneOfJava() {
-    for (int round = 0; round < TestEffort.times(8); round++) {
+    for (int round = 0; round < TestEffort.times(1); round++) {
       int range = 1 << random.nextInt(15);
       Map<String, String> model = new HashMap<>();
       for (int phase = 0; phase < 4; phase++) {

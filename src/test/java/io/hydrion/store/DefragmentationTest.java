@@ -9,10 +9,12 @@ import io.hydrion.engine.Engine;
 import io.hydrion.memory.Fragmentation.Effort;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.store.Defragmenter.Progress;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.SnapshotFiles;
 import io.hydrion.testing.TestClient;
+import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -57,7 +59,7 @@ class DefragmentationTest {
 
   @TempDir Path directory;
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final ManualClock clock = new ManualClock();
   private final Engine engine = newEngine();
@@ -66,9 +68,7 @@ class DefragmentationTest {
   private final TestClient control = new TestClient(controlEngine);
   private final Defragmenter defragmenter = engine.context().keyspace().defragmenter();
 
-  DefragmentationTest() {
-    System.out.println("DefragmentationTest seed " + seed);
-  }
+  DefragmentationTest() {}
 
   private Engine newEngine() {
     Config config =
@@ -143,6 +143,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "STRING")
+  @Integration
   void smallValuesAmongDeletedOnes_moveTogether(Type type) {
     for (int i = 1; i <= 40 * KEYS; i++) {
       run(type.add, "k" + random.nextInt(KEYS), i);
@@ -155,6 +156,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource
+  @Integration
   void snapshot_whileEverythingMovesAndChanges_hasItsMoment(Type type) {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     int next = 1;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -18,13 +19,12 @@ class KeyIndexTest {
   private KeyIndex index = new KeyIndex(arena, 2);
   private final Set<Long> model = new HashSet<>();
   private final List<Long> elements = new ArrayList<>();
-  private Random random = new Random();
+  private Random random = new Random(TestSeed.get());
   private int nextAddress = 1;
 
   @BeforeEach
   void seed() {
-    long seed = System.nanoTime();
-    System.out.println("KeyIndexTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
   }
 

@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.Nightly;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
@@ -17,11 +18,11 @@ import org.junit.jupiter.api.Test;
 
 /** Commands on overlapping sets of shards, against an array of numbers. */
 @Tag("lincheck")
+@Nightly
 @Param(name = "key", gen = IntGen.class, conf = "0:2")
 @Param(name = "from", gen = IntGen.class, conf = "0:2")
 @Param(name = "to", gen = IntGen.class, conf = "0:2")
 @Param(name = "value", gen = IntGen.class, conf = "-1:2")
-@Tag("long")
 public class KeyspaceLincheckTest {
   private static final int SHARDS = 4;
   private static final int KEYS = 3;

@@ -4,6 +4,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.Fragmentation;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
@@ -17,12 +18,14 @@ public abstract class ModelTest implements AggregateValue.Owner {
   public final Entry entry = new Entry();
   public byte[] key = Bytes.of("k");
   public Settings limits = new Settings(Config.defaults());
-  public Random random = new Random();
+  public Random random = new Random(TestSeed.get());
+
+  /** One look-up in so many follows a step of defragmentation, which costs as much as fifty. */
+  public int lookUpsPerStep = 8;
 
   @BeforeEach
   void lock() {
-    long seed = System.nanoTime();
-    System.out.println(getClass().getSimpleName() + " seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
     keyspace.slabs().setZeroing(random.nextBoolean());
     shard.lock();
@@ -48,7 +51,7 @@ public abstract class ModelTest implements AggregateValue.Owner {
 
   /** Looks up a key; often some of the data moves first, as it may whenever the lock is free. */
   public void findAfterDefragmenting(Entry entry, byte[] name) {
-    if (random.nextInt(8) == 0) {
+    if (random.nextInt(lookUpsPerStep) == 0) {
       keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);
       keyspace.defragmenter().step(1 + random.nextInt(200));
     }

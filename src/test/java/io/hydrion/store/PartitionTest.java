@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -29,13 +30,12 @@ class PartitionTest {
   private final Shard shard = keyspace.shard(3);
   private final Map<String, Value> model = new HashMap<>();
   private final Entry entry = new Entry();
-  private Random random = new Random();
+  private Random random = new Random(TestSeed.get());
   private long now = 1_000_000;
 
   @BeforeEach
   void lock() {
-    long seed = System.nanoTime();
-    System.out.println("PartitionTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
     shard.lock();
   }

@@ -9,6 +9,7 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
@@ -40,13 +41,12 @@ class ZeroingTest {
   /** Also those that have been dropped. */
   private final Set<byte[]> slabs = Collections.newSetFromMap(new IdentityHashMap<>());
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
   private final List<String> made = new ArrayList<>();
 
   @BeforeEach
   void turnOn() {
-    System.out.println("ZeroingTest seed " + seed);
     assertThat(call("CONFIG SET secure-delete yes")).isEqualTo("OK");
   }
 

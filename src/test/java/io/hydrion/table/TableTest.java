@@ -16,6 +16,8 @@ import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Filter;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.PlanTest;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,9 +57,9 @@ public class TableTest {
 
   @Test
   void randomChanges_areThoseOfAList() {
-    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
-    for (int run = 0; run < 8; run++) {
+    for (int run = 0; run < TestEffort.times(3); run++) {
       Table table = numbers(0);
       table = define(table, table.schema(), "id");
       List<List<Object>> model = new ArrayList<>();

@@ -26,7 +26,7 @@ public final class CacheRace {
    */
   public static void run(int readPort, int writePort, int rounds, IntConsumer disturbance)
       throws Exception {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     try (CachingClient first = new CachingClient(readPort, "");
         CachingClient second = new CachingClient(readPort, "OPTOUT NOLOOP");

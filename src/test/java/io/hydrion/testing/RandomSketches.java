@@ -25,7 +25,6 @@ public final class RandomSketches {
   private final Random random;
 
   public RandomSketches(long seed) {
-    System.out.println("RandomSketches seed " + seed);
     random = new Random(seed);
   }
 

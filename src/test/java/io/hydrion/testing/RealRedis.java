@@ -1,7 +1,5 @@
 package io.hydrion.testing;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import io.hydrion.config.Settings;
 import io.hydrion.util.text.ConfigText;
 import java.io.BufferedInputStream;
@@ -20,28 +18,15 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
-/**
- * A redis-server or valkey-server process of the test's own, with one connection to it. It is the
- * one that {@code src/test/compat/reference} has fetched, else the one on the PATH.
- */
+/** A redis-server or valkey-server process of the test's own, with one connection to it. */
 public final class RealRedis implements AutoCloseable {
-  /** The name of the program of Valkey. */
-  public static final String VALKEY = "valkey-server";
-
-  /** Names the redis-server on the PATH instead of the reference: 7.0.15 on Debian 12. */
-  public static final String SYSTEM = "system-redis";
-
   /** What Hydrion answers as; other versions are no measure of single replies. */
   private static final String REFERENCE_VERSION = "8.0.";
 
-  private static final String PROGRAM = "redis-server";
   private static final int FIRST_PORT = 12_000;
 
   /** A prime, so that any step reaches all of them. JVMs that run side by side differ in step. */
@@ -60,48 +45,6 @@ public final class RealRedis implements AutoCloseable {
     this.socket = socket;
     in = new BufferedInputStream(socket.getInputStream());
     out = socket.getOutputStream();
-  }
-
-  /** The folder of {@code src/test/compat/reference}, whether or not it is there. */
-  public static Path referenceFolder() {
-    Map<String, String> environment = System.getenv();
-    String folder = environment.get("HYDRION_REFERENCE");
-    if (folder != null) {
-      return Path.of(folder);
-    }
-    String cache = environment.get("XDG_CACHE_HOME");
-    Path root = cache == null ? Path.of(System.getProperty("user.home"), ".cache") : Path.of(cache);
-    return root.resolve("hydrion").resolve("reference");
-  }
-
-  private static Optional<Path> program(String name) {
-    Stream<Path> installed =
-        Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
-            .map(Path::of);
-    return name.equals(SYSTEM)
-        ? find(PROGRAM, installed)
-        : find(name, Stream.concat(Stream.of(referenceFolder().resolve("bin")), installed));
-  }
-
-  private static Optional<Path> find(String name, Stream<Path> directories) {
-    return directories
-        .map(directory -> directory.resolve(name))
-        .filter(Files::isExecutable)
-        .findFirst();
-  }
-
-  public static boolean isInstalled() {
-    return isInstalled(PROGRAM);
-  }
-
-  /** Whether there is such a program, as for {@link #startProgram}. */
-  public static boolean isInstalled(String program) {
-    return program(program).isPresent();
-  }
-
-  /** Skips the test that calls it unless this server has the version that Hydrion answers as. */
-  public void assumeReference() throws IOException {
-    assumeTrue(isReference(), "compares with Redis " + REFERENCE_VERSION + "x");
   }
 
   /** Whether this server has the version that Hydrion answers as. */
@@ -130,11 +73,11 @@ public final class RealRedis implements AutoCloseable {
    * Starts a server with these arguments in a directory, and waits until it has loaded its data.
    */
   public static RealRedis start(Path directory, int port, String... args) throws Exception {
-    return startProgram(PROGRAM, directory, port, args);
+    return startProgram(Program.REDIS_SERVER, directory, port, args);
   }
 
   /** The same with another program, such as valkey-server. */
-  public static RealRedis startProgram(String program, Path directory, int port, String... args)
+  public static RealRedis startProgram(Program program, Path directory, int port, String... args)
       throws Exception {
     Process process = launch(program, directory, args);
     RealRedis redis = null;
@@ -159,10 +102,10 @@ public final class RealRedis implements AutoCloseable {
     throw new IllegalStateException(program + " does not answer");
   }
 
-  private static Process launch(String program, Path directory, String... args) throws IOException {
-    List<String> command = new ArrayList<>(List.of(program(program).orElseThrow().toString()));
-    command.addAll(List.of(args));
-    return new ProcessBuilder(command)
+  private static Process launch(Program program, Path directory, String... args)
+      throws IOException {
+    return program
+        .command(args)
         .directory(directory.toFile())
         .redirectErrorStream(true)
         .redirectOutput(directory.resolve("redis.out").toFile())
@@ -172,7 +115,7 @@ public final class RealRedis implements AutoCloseable {
 
   /** What a server prints that is to fail at its start. */
   public static String failure(Path directory, String... args) throws Exception {
-    Process process = launch(PROGRAM, directory, args);
+    Process process = launch(Program.REDIS_SERVER, directory, args);
     if (!process.waitFor(5, TimeUnit.SECONDS)) {
       process.destroyForcibly().waitFor();
       throw new AssertionError("redis-server started with " + Arrays.toString(args));
@@ -242,7 +185,6 @@ public final class RealRedis implements AutoCloseable {
   }
 
   @Override
-  @SuppressWarnings("try") // nobody interrupts a test
   public void close() throws Exception {
     socket.close();
     process.destroy();

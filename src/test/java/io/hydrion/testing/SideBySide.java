@@ -1,7 +1,5 @@
 package io.hydrion.testing;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import java.nio.file.Files;
@@ -26,12 +24,12 @@ public final class SideBySide implements AutoCloseable {
     return hydrion.port();
   }
 
-  /** Starts both; where the reference is not installed, the test is skipped. */
+  /** Starts both. */
   public static SideBySide start(Path directory) throws Exception {
     return start(directory, Config.builder(), List.of());
   }
 
-  /** Starts both with append logs, each in a directory of its name; skipped as by start. */
+  /** Starts both with append logs, each in a directory of its name. */
   public static SideBySide startLogging(Path directory) throws Exception {
     Path own = Files.createDirectories(directory.resolve("hydrion"));
     Config.Builder config = Config.builder().dir(own);
@@ -42,7 +40,6 @@ public final class SideBySide implements AutoCloseable {
 
   private static SideBySide start(Path directory, Config.Builder config, List<String> more)
       throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed: nothing to compare with");
     int port = RealRedis.freePort();
     List<String> arguments = new ArrayList<>(more);
     arguments.addAll(List.of("--port", Integer.toString(port), "--bind", "127.0.0.1"));
@@ -50,7 +47,6 @@ public final class SideBySide implements AutoCloseable {
     arguments.addAll(List.of("--enable-protected-configs", "yes"));
     RealRedis redis = RealRedis.start(directory, port, arguments.toArray(String[]::new));
     try {
-      redis.assumeReference();
       config.port(0).bind("127.0.0.1").set("shards", "4");
       config.set("enable-debug-command", "yes").set("enable-protected-configs", "yes");
       return new SideBySide(Hydrion.start(config.build()), redis, port);
@@ -67,7 +63,6 @@ public final class SideBySide implements AutoCloseable {
   }
 
   @Override
-  @SuppressWarnings("try") // nobody interrupts a test
   public void close() throws Exception {
     hydrion.close();
     redis.close();

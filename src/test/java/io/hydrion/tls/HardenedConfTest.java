@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.ServerLog;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestKeys;
 import java.io.IOException;
@@ -30,6 +31,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** The example in conf/hardened.conf does what it says. */
+@Integration
 class HardenedConfTest {
   private static final String SECRET = "a-value-that-no-file-shows";
   private static final Duration PATIENCE = Duration.ofSeconds(30);

@@ -2,9 +2,9 @@ package io.hydrion.tls;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.hydrion.config.Config;
+import io.hydrion.testing.Program;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -19,7 +19,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import redis.clients.jedis.Jedis;
 
-/** A certificate authority in a directory. It skips the test where openssl is missing. */
+/** A certificate authority in a directory. It needs openssl. */
 public final class TestAuthority {
   private static final String NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
 
@@ -49,16 +49,12 @@ public final class TestAuthority {
   }
 
   void openssl(String arguments) throws Exception {
-    Process process;
-    try {
-      process =
-          new ProcessBuilder(("openssl " + arguments).split(" "))
-              .directory(directory.toFile())
-              .redirectErrorStream(true)
-              .start();
-    } catch (IOException e) {
-      process = abort("openssl is not installed");
-    }
+    Process process =
+        Program.OPENSSL
+            .command(arguments.split(" "))
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .start();
     String said = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor()).as(said).isZero();
   }

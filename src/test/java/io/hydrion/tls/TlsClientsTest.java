@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -39,6 +40,7 @@ import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** RESP over the TLS port. A choice among the suites of TLS 1.3 selects the JDK's TLS. */
+@Integration
 class TlsClientsTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final String BY_THE_JDK = "TLS_AES_256_GCM_SHA384";

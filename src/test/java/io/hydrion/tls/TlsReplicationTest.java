@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /** The connections that a server opens itself: to its primary, and for MIGRATE. */
+@Integration
 class TlsReplicationTest {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
   private static final String LARGE = "0123456789".repeat(200_000);
@@ -61,7 +62,6 @@ class TlsReplicationTest {
   }
 
   private RealRedis startRedis(int tlsPort, String more, String... arguments) throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     int port = RealRedis.freePort();
     StringBuilder text = new StringBuilder("bind 127.0.0.1\ntls-replication yes\nport " + port);
     ours.directives(tlsPort).forEach((name, value) -> text.append("\n" + name + " " + value));

@@ -2,6 +2,7 @@ package io.hydrion.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -19,8 +20,7 @@ class SeededHashTest {
 
   @BeforeEach
   void seed() {
-    seed = System.nanoTime() * 0x9E3779B97F4A7C15L;
-    System.out.println("SeededHashTest seed " + seed);
+    seed = TestSeed.get() * 0x9E3779B97F4A7C15L;
   }
 
   private long hash(String key) {

@@ -2,6 +2,7 @@ package io.hydrion.util;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -26,8 +27,7 @@ class SlotsTest {
 
   @Test
   void crc16_agreesWithTheDefinitionBitByBit() {
-    long seed = System.nanoTime();
-    System.out.println("SlotsTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 10_000; i++) {
       byte[] bytes = new byte[random.nextInt(64)];

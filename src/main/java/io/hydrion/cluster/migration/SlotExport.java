@@ -246,7 +246,7 @@ public final class SlotExport {
                 });
   }
 
-  @SuppressWarnings("NonAtomicVolatileUpdate") // only this thread counts
+  // only this thread counts
   private void transfer(Kind kind, byte[] body) throws IOException {
     isUnsettled = true;
     ask(new MigrationMessage(kind, number, body), timeoutMillis());

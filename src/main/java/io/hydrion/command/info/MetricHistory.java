@@ -51,7 +51,6 @@ public final class MetricHistory {
   }
 
   /** A number for each column. */
-  @SuppressWarnings("EnumOrdinal") // an EnumMap would box them
   private static final class Sample {
     private final long[] values = new long[Column.values().length];
 

@@ -159,7 +159,7 @@ public final class ConfigCommands {
     boolean filtersAddresses = false;
     boolean restripes = false;
     for (int i = 2; i + 1 < request.argc(); i += 2) {
-      Directive directive = Directive.find(request.text(i));
+      Directive<?> directive = Directive.find(request.text(i));
       filtersAddresses |= directive == IP_ALLOW || directive == IP_DENY;
       restripes |= directive == SHARDS;
       if (directive != null && directive.sensitive()) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.server;
 
 import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.config.Settings;
@@ -104,7 +105,7 @@ public final class Shutdown {
         return save(options);
       }
       pause.holdWrites();
-      if (!replicas.awaitAll(settings.get(SHUTDOWN_TIMEOUT) * 1000)) {
+      if (!replicas.awaitAll(SECONDS.toMillis(settings.get(SHUTDOWN_TIMEOUT)))) {
         LOG.warn("Shutdown manually aborted.");
         aborts++;
       } else if (save(options)) {

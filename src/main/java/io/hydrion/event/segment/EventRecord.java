@@ -93,7 +93,6 @@ public final class EventRecord {
   }
 
   /** The parts of a record that vary in length. */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
   public record Content(byte[] stream, byte[] id, byte[] type, byte[] metadata, byte[] data) {
     /** That of a record about a whole stream. */
     public Content(byte[] stream, byte[] data) {

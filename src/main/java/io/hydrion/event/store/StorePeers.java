@@ -15,10 +15,10 @@ public interface StorePeers {
   /** A number that changes when streams change owners. */
   long layout();
 
-  /** Calls {@link EventStore#answer} at the owner of a stream. */
+  /** Calls {@link StoreReplication#answer} at the owner of a stream. */
   CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question);
 
-  /** Calls {@link EventStore#answer} at all stores that own streams. */
+  /** Calls {@link StoreReplication#answer} at all stores that own streams. */
   List<CompletableFuture<byte[]>> askAll(byte[] question);
 
   /** The hash slot of a stream. */
@@ -33,6 +33,6 @@ public interface StorePeers {
   /** The names of all stores that own streams. */
   List<String> owners();
 
-  /** Calls {@link EventStore#answer} at one of them. */
+  /** Calls {@link StoreReplication#answer} at one of them. */
   CompletableFuture<byte[]> ask(String store, byte[] question);
 }

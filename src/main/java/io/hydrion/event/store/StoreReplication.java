@@ -46,7 +46,6 @@ public final class StoreReplication {
    * @param bytes what {@link #applyRecords} takes
    * @param next the position after them
    */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
   public record Records(byte[] bytes, long next) {}
 
   /**

@@ -348,7 +348,7 @@ public final class Reclaimer implements DirectReclaim {
     if (!request.hasFlag(CommandFlags.DENYOOM) && request.hasFlag(CommandFlags.WRITE)) {
       evictExcess(worker, new OwnKeys(request).hashes()); // see Request.requireHeapWithinLimit
     }
-    return request.session().isHttp && request.hasFlag(CommandFlags.READONLY)
+    return (request.session().isHttp && request.hasFlag(CommandFlags.READONLY))
         ? makeRoomBesideReaders(worker, request, bytes)
         : makeRoom(worker, request, 0, bytes);
   }

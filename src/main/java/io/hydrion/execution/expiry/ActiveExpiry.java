@@ -139,7 +139,7 @@ public final class ActiveExpiry {
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
-  @SuppressWarnings("NonAtomicVolatileUpdate") // only the cron thread counts
+  // only the cron thread counts
   public void run(long budgetNs) {
     if (isOn() && flags.expiresLocalKeys()) {
       expireLocalKeys();

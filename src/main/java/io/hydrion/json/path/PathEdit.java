@@ -122,7 +122,6 @@ public final class PathEdit {
     return result;
   }
 
-  @SuppressWarnings("ReferenceEquality")
   private Json editMembers(Json container, int depth, int from, int to, Pass pass) {
     JsonBuilder result = new JsonBuilder(container.kind(), budget);
     JsonCursor member = new JsonCursor(container, budget);

@@ -205,7 +205,6 @@ final class JsonCall {
   }
 
   /** Gives a key the successor of its document, unless that is the same. */
-  @SuppressWarnings("ReferenceEquality")
   void replace(Entry entry, @Nullable Json old, Json successor) {
     if (successor != old) {
       checkGrowth(old, successor);

@@ -50,7 +50,6 @@ final class Parser {
   /**
    * Parses a chunk.
    *
-   * @param name as {@code loadstring} takes it: {@code @file}, {@code =name} or the source
    * @throws LuaError with the message of the first error
    */
   static Function parse(Lexer lexer) {

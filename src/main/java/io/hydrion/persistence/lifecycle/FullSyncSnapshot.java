@@ -211,7 +211,7 @@ final class FullSyncSnapshot {
   Disk.Output output() {
     return new Disk.Output() {
       @Override
-      @SuppressWarnings("NonAtomicVolatileUpdate") // there is one writer
+      // there is one writer
       public void write(byte[] a, int off, int len, int kept) {
         if (file != null && diskError == null) {
           try {

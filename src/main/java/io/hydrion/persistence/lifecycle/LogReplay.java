@@ -132,7 +132,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   private void run(byte[] a, int from, int end) throws IOException {
     worker.readClock();
-    delayNanos = settings.get(KEY_LOAD_DELAY) * 1000;
+    delayNanos = settings.get(KEY_LOAD_DELAY) * 1000L;
     if (commands.read(a, from, end, this) != end) {
       refuse("Bad file format");
     }

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * A rewrite of an append log: a snapshot of the data at {@link #position}, and the later records in
+ * A rewrite of an append log: a snapshot of the data at one position, and the later records in
  * separate files. For one thread at a time.
  *
  * <p>The steps: {@link AppendLog#cut} at the moment of the snapshot; write it to {@link #snapshot}

@@ -105,7 +105,7 @@ public final class KeyspaceLoader
     this.nowMillis = nowMillis;
     this.accessMillis = accessMillis;
     this.progress = progress;
-    delayNanos = limits.get(KEY_LOAD_DELAY) * 1000;
+    delayNanos = limits.get(KEY_LOAD_DELAY) * 1000L;
     this.replaces = replaces;
     unknownTypes = new UnknownTypes(keyspace.types());
     strings = new StringStorer(keyspace, !isAlone, replaces);
@@ -163,8 +163,7 @@ public final class KeyspaceLoader
     long number = isNumber ? Long.parseLong(value.text()) : -1;
     switch (name.text().toLowerCase(Locale.ROOT)) {
       case "used-mem" -> writerMemory = Math.max(0, number);
-      case "repl-stream-db" ->
-          selected = (int) Math.clamp(number, 0, keyspace.stores().capacity() - 1);
+      case "repl-stream-db" -> selected = Math.clamp(number, 0, keyspace.stores().capacity() - 1);
       case RdbFileWriter.STORE_FIELD -> define(value.text());
       case RdbFileWriter.FORMAT_FIELD -> hasObjectFormat = true;
       case "repl-offset" -> streamOffset = number;

@@ -165,7 +165,7 @@ final class ReplyQueue {
     }
   }
 
-  @SuppressWarnings("NonAtomicVolatileUpdate") // only the event loop writes it
+  // only the event loop writes it
   private void count(long delta) {
     bytes += delta;
   }

@@ -442,7 +442,7 @@ public final class HashValue extends CellMap {
   public void sweepAll() {
     // The first pass may only complete a sweep already begun.
     for (int i = 0; i < 2 && removesExpired && mayHaveExpired(); i++) {
-      int looked = sweep(Integer.MAX_VALUE);
+      sweep(Integer.MAX_VALUE);
     }
   }
 

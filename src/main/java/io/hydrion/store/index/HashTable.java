@@ -380,7 +380,7 @@ public abstract class HashTable {
   }
 
   /**
-   * One step of {@link #touch} from a directory.
+   * One step of {@link #prefetch} from a directory.
    *
    * @param places the address reached, and in the upper bits how many hash bits were used
    * @return false at a page

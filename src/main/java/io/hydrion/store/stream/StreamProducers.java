@@ -49,7 +49,6 @@ public final class StreamProducers {
   }
 
   /** A producer's idempotent ID, and the settings for a stream that has none yet. */
-  @SuppressWarnings("ArrayRecordComponent")
   public record NewId(byte[] producer, byte[] id, int seconds, int sizeMax) {}
 
   private final OverflowBlocks overflow;

@@ -174,7 +174,6 @@ public final class KeyTable {
       }
     }
 
-    @SuppressWarnings("ReferenceEquality") // The same pool, not one with equal strings.
     private void numberStrings(Vector keys, int n, int[] numbers, boolean add) {
       StringPool from = keys.pool();
       boolean remember = from.size() <= MEMO_MAX && keys.entries() != null;

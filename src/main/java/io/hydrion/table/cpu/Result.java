@@ -20,7 +20,7 @@ public record Result(List<Field> fields, List<Page> pages) {
     long first = 0;
     int size = 0;
     for (Page page : pages) {
-      int start = (int) Math.clamp(from - first, 0, page.size);
+      int start = Math.clamp(from - first, 0, page.size);
       int n = (int) Math.min(page.size - start, count - size);
       for (int i = 0; n > 0 && i < columns.size(); i++) {
         columns.get(i).append(page.columns.get(i), start, n);

@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param nulls flags for the NULL rows, or null if there are none
  */
-@SuppressWarnings("ArrayRecordComponent") // not compared
 public record Vector(
     Type type,
     int size,

@@ -73,7 +73,6 @@ final class TextTest extends Evaluator {
   }
 
   @Override
-  @SuppressWarnings("ReferenceEquality") // The same pool, not one with equal strings.
   public Vector evaluate(Batch batch) {
     Vector strings = text.evaluate(batch);
     long[] to = batch.scratch().longs();

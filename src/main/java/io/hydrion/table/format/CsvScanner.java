@@ -46,7 +46,6 @@ final class CsvScanner implements AutoCloseable {
   private byte[] unescaped = Bytes.EMPTY;
 
   /** The text of a field, which is valid until the next one is asked for. */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
   record Value(byte[] bytes, int start, int length, boolean isQuoted) {
     /** Without the blanks around it. */
     Value strip() {

@@ -380,7 +380,6 @@ final class Program {
     emit(isBuilt ? Operation.FETCH : Operation.LOAD, at, isBuilt ? column.source.join() : 0);
   }
 
-  @SuppressWarnings("ReferenceEquality") // The same arrays, not equal ones.
   private static boolean isSame(Column a, Column b) {
     return a.source == b.source && a.lookup == b.lookup;
   }

@@ -245,7 +245,7 @@ final class Operators implements SqlOperatorTable {
         ReturnTypes.explicit(type).andThen(SqlTypeTransforms.TO_NULLABLE),
         null,
         OperandTypes.ANY_ANY) {
-      /** Does not look up the name, which is that of the standard operator. */
+      // Does not look up the name, which is that of the standard operator.
       @Override
       public RelDataType deriveType(SqlValidator validator, SqlValidatorScope scope, SqlCall call) {
         call.getOperandList().forEach(operand -> validator.deriveType(scope, operand));

@@ -86,7 +86,7 @@ final class Planner {
           return false;
         }
 
-        /** For casts of BOOLEAN to integers. */
+        // For casts of BOOLEAN to integers.
         @Override
         public boolean allowLenientCoercion() {
           return true;

@@ -11,8 +11,7 @@ import java.util.Arrays;
  * {@code %f} and {@code %g}: the exact binary value, rounded once, a tie to the even digit. Signs,
  * widths, infinities and NaN are left to the caller.
  *
- * <p>Every method writes at an offset and returns the offset after the last character. No result is
- * longer than {@link #lengthMax}.
+ * <p>Every method writes at an offset and returns the offset after the last character.
  */
 public final class DecimalText {
   /*

@@ -12,7 +12,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the instructions of one method, with the constants of its class. */
-@SuppressWarnings("ReferenceEquality") // a constant stands for one object
 class Assembler {
   /** A public method or constructor that compiled code calls, found when this class is loaded. */
   record Callee(ClassDesc owner, String name, MethodTypeDesc type, boolean isStatic) {

@@ -2,6 +2,7 @@ package io.hydrion.algorithm.geo;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.util.SplittableRandom;
@@ -11,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class ArcSineTest {
   private static final MathContext DIGITS = new MathContext(40);
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
 
   private static BigDecimal sine(BigDecimal x) {

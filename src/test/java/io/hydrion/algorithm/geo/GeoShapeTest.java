@@ -3,12 +3,13 @@ package io.hydrion.algorithm.geo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.hydrion.testing.TestSeed;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 /** Numbers of places beside halving by hand, shapes beside distances without short cuts. */
 class GeoShapeTest {
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
 
   private double longitude() {

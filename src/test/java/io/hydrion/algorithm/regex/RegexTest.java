@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import java.util.regex.Pattern;
@@ -88,8 +89,7 @@ class RegexTest {
   /** Where syntax and meaning are the same, Java's expressions find the same. */
   @Test
   void randomExpression_matchesAsInJava() {
-    long seed = System.nanoTime();
-    System.out.println("RegexTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < TestEffort.times(20_000); i++) {
       Expression drawn = expression(random, 0);

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cli.ShellTool;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.tls.TestAuthority;
 import java.io.BufferedReader;
@@ -304,6 +305,7 @@ class ShellToolTest {
   }
 
   @Test
+  @Integration
   void tls_checksBothSides() throws Exception {
     TestAuthority ours = new TestAuthority(directory.resolve("ours"));
     int port = RealRedis.freePort();

@@ -12,6 +12,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Slots;
@@ -33,12 +34,11 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes with real sockets and files, but without data. */
-@Tag("long")
+@Integration
 class ClusterAgentTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 

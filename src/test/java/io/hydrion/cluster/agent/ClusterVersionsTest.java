@@ -11,6 +11,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.FileDisk;
@@ -25,7 +26,6 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -107,7 +107,7 @@ class ClusterVersionsTest {
   }
 
   @Test
-  @Tag("long")
+  @Integration
   void version_risesWithTheLastNode_andThenKeepsOlderBuildsOut() throws IOException {
     awaitMember(start("a", OLD), OLD);
     for (ClusterAgent node : List.of(start("b", NEW), start("c", NEW))) {
@@ -135,7 +135,7 @@ class ClusterVersionsTest {
   }
 
   @Test
-  @Tag("long")
+  @Integration
   void buildThatSkipsARelease_isToldSo_andDoesNotJoin() throws IOException {
     awaitMember(start("a", OLD), OLD);
     awaitMember(start("b", OLD), OLD);

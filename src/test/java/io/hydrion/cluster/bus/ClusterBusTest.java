@@ -11,6 +11,7 @@ import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.tls.Tls;
@@ -221,6 +222,7 @@ class ClusterBusTest {
   }
 
   @Test
+  @Integration
   void tls_needsACertificateOfTheSameAuthority() throws Exception {
     Tls ours = tls("ours");
     Tls others = tls("others");

@@ -14,6 +14,7 @@ import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
 import java.io.IOException;
@@ -44,6 +45,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Integration
 class VotersTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final UUID CLUSTER = new UUID(1, 2);

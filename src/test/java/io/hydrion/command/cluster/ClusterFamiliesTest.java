@@ -2,12 +2,12 @@ package io.hydrion.command.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.Transcript;
@@ -27,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * same replies. The first node has the slots below 8192, among them those of {@code b}, {@code f}
  * and {@code {b}}…; {@code a} belongs to the second.
  */
+@Integration
 class ClusterFamiliesTest {
   private static final List<RealRedis> REAL = new ArrayList<>();
   private static final List<Hydrion> OURS = new ArrayList<>();
@@ -84,7 +85,6 @@ class ClusterFamiliesTest {
 
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed: nothing to compare with");
     List<Integer> ports = new ArrayList<>();
     for (int i = 0; i < 2; i++) {
       int port = RealRedis.freePort();
@@ -108,7 +108,6 @@ class ClusterFamiliesTest {
               "--cluster-node-timeout",
               "60000"));
     }
-    REAL.get(0).assumeReference();
     theirs = new Nodes(ports);
     theirs.call(0, "CLUSTER SET-CONFIG-EPOCH 1");
     theirs.call(1, "CLUSTER SET-CONFIG-EPOCH 2");

@@ -3,6 +3,7 @@ package io.hydrion.command.geo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.zset.ScoredSource;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,7 +17,7 @@ class GeoHitsTest {
 
   private static final Comparator<Hit> NEAREST = Comparator.comparingDouble(Hit::distance);
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
 
   @Test

@@ -2,6 +2,7 @@ package io.hydrion.command.info;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SideBySide;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import redis.clients.jedis.Protocol;
 import redis.clients.jedis.util.SafeEncoder;
 
 /** What the server reports about itself has all fields that Redis has, in its order. */
+@Integration
 class ReportedFieldsTest {
   private static SideBySide servers;
 

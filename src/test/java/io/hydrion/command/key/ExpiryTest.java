@@ -13,6 +13,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.time.Duration;
@@ -76,6 +77,7 @@ class ExpiryTest {
   }
 
   @Test
+  @Integration
   void server_whenAMillionKeysAreDueAtOnce_servesOnAndRemovesAll() {
     Config config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4").build();
     try (Hydrion server = Hydrion.start(config, clock);

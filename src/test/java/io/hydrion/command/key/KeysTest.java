@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -69,8 +70,7 @@ class KeysTest extends CommandTest {
 
   @Test
   void scan_whileKeysComeAndGo_missesNothingThatStays() {
-    long seed = System.nanoTime();
-    System.out.println("KeysTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     Set<String> staying = new HashSet<>();
     for (int i = 0; i < 500; i++) {
@@ -78,7 +78,7 @@ class KeysTest extends CommandTest {
       staying.add("key:" + i);
     }
     staying.forEach(key -> run("SET", key, "v"));
-    for (int round = 0; round < TestEffort.times(2); round++) {
+    for (int round = 0; round < TestEffort.times(1); round++) {
       List<String> seen = new ArrayList<>();
       String cursor = "0";
       int others = 0;

@@ -3,6 +3,7 @@ package io.hydrion.command.key;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SideBySide;
 import java.io.IOException;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** MIGRATE between Hydrion and a real Redis, both ways. */
+@Integration
 class MigrateTest {
   private static SideBySide servers;
 

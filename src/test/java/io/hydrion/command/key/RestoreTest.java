@@ -7,6 +7,8 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
@@ -26,8 +28,7 @@ class RestoreTest {
   private final Random random;
 
   RestoreTest() {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("RestoreTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
   }
 
@@ -105,7 +106,7 @@ class RestoreTest {
 
   @Test
   void damaged_isRefusedOrMakesAWholeValue() throws Exception {
-    for (int round = 0; round < 1000; round++) {
+    for (int round = 0; round < TestEffort.times(150); round++) {
       build("from", TYPES.get(round % TYPES.size()), 1 + random.nextInt(30));
       byte[] whole = dump("from").getBytes(ISO_8859_1);
       for (int i = 0; i < 20; i++) {

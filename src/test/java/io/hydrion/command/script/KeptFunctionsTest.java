@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SideBySide;
@@ -60,6 +61,7 @@ class KeptFunctionsTest {
   }
 
   @Test
+  @Integration
   void dump_goesToRedisAndBack(@TempDir Path servers) throws Exception {
     SideBySide both = SideBySide.start(servers);
     try (RawSocket redis = new RawSocket(both.redisPort);

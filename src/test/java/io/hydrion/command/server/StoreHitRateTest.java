@@ -7,12 +7,13 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
+import io.hydrion.testing.TestSeed;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,13 +22,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class StoreHitRateTest extends StoreServers {
   private static final String KB = "x".repeat(1000);
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
-
-  @BeforeEach
-  void printSeed() {
-    System.out.println("StoreHitRateTest seed " + seed);
-  }
 
   /** Reads keys, sets those that are missing, and returns the share of hits. */
   private static double read(HydrionClient client, IntStream keys) {
@@ -104,6 +100,7 @@ class StoreHitRateTest extends StoreServers {
     "maxmemory 2mb engine disk, 0.38, 0.78",
     "maxmemory 750kb compression lz4, 0.4, 0.8"
   })
+  @Integration
   void estimate_isAboutWhatFitsIntoMemory(String options, double hits, double withTwice) {
     Hydrion server = start("a", "store s " + options);
     HydrionClient client = in(server, "s");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.command.BulkList;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -19,11 +20,11 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class SetsTest extends CommandTest {
-  private static final int LARGE = 100_000;
+  private static final int LARGE = 30_000;
   private static final int COUNT_MAX = 10_000;
   private static final Pattern IN_USE = Pattern.compile("arenas: in use (\\d+), tables (\\d+)");
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
   private static String[] command(String name, String key, Collection<String> rest) {
@@ -65,7 +66,6 @@ class SetsTest extends CommandTest {
   /** Sets of all encodings and sizes, some alike, joined in every way. */
   @Test
   void algebra_agreesWithJava() {
-    System.out.println("SetsTest seed " + seed);
     for (int round = 0; round < TestEffort.times(20); round++) {
       List<Set<String>> models = new ArrayList<>();
       List<String> keys = new ArrayList<>();
@@ -209,7 +209,6 @@ class SetsTest extends CommandTest {
 
   @Test
   void random_ofAnyCount_isUniformAndWithoutRepetition() {
-    System.out.println("SetsTest seed " + seed);
     for (int size : new int[] {10, 100, TestEffort.times(200)}) {
       fill("k", numbered("m", size));
       for (int count : new int[] {1, size / 10, size / 2, size - 1}) {

@@ -2,12 +2,14 @@ package io.hydrion.command.string;
 
 import static io.hydrion.testing.CommandTest.run;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -16,6 +18,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -34,7 +37,7 @@ class CacheCommandsTest {
   @ParameterizedTest
   @ValueSource(strings = {"yes", "no"})
   void randomChanges_surviveSnapshotsAndTheLog(String preamble) {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int round = 0; round < 4; round++) {
       try (Hydrion server = start("aof-use-rdb-preamble", preamble)) {
@@ -137,9 +140,9 @@ class CacheCommandsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"redis-server", RealRedis.VALKEY})
-  void redis_readsTheSnapshotAndTheLog_withoutTheTypes(String program) throws Exception {
-    assumeTrue(RealRedis.isInstalled(program));
+  @EnumSource(names = {"REDIS_SERVER", "VALKEY_SERVER"})
+  @Integration
+  void redis_readsTheSnapshotAndTheLog_withoutTheTypes(Program program) throws Exception {
     try (Hydrion server = start()) {
       run(server.client(), "CACHE.SET", "a", "<p>", "text/html", "PX", "9000000");
       run(server.client(), "SAVE");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedReader;
@@ -236,6 +237,7 @@ class HydraDbHttpTest {
   }
 
   @Test
+  @Integration
   void subscribe_outlastsTheTimeoutOfIdleClients() throws Exception {
     try (BufferedReader all = subscribe("/subscribe/all");
         Socket idle = new Socket("127.0.0.1", http.server.port())) {

@@ -2,11 +2,11 @@ package io.hydrion.event.service;
 
 import static io.hydrion.replication.ReplicationTest.soon;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.replication.FakeReplica;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
@@ -172,15 +172,14 @@ class EventReplicationTest {
   }
 
   @Test
+  @Integration
   void replicaOfAnotherMake_isNotBothered() throws Exception {
-    assumeTrue(RealRedis.isInstalled("redis-server"), "redis-server is not installed");
     Hydrion primary = start("primary");
     append(primary, "a", 0, 10);
     int port = RealRedis.freePort();
     Path own = Files.createDirectories(directory.resolve("redis"));
     servers.add(
-        RealRedis.startProgram(
-            "redis-server", own, port, "--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
+        RealRedis.start(own, port, "--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
     try (RawSocket redis = new RawSocket(port)) {
       redis.call("REPLICAOF", "127.0.0.1", "" + primary.port());
       soon().until(() -> redis.call("INFO", "replication").contains("master_link_status:up"));

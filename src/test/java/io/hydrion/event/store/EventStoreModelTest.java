@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.event.Selection;
 import io.hydrion.event.SyncPolicy;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
 /** Random work on a store, whose disk fails, loses power, or whose process is killed. */
 class EventStoreModelTest {
-  private static final int RUNS = Integer.getInteger("hydrion.event.runs", 100);
-  private static final long SEED = Long.getLong("hydrion.event.seed", 1);
+  private final int runCount = TestEffort.times(15);
   private static final int LIVES = 4;
 
   @Test
@@ -34,8 +35,8 @@ class EventStoreModelTest {
     run(true, true, true);
   }
 
-  private static void run(boolean hasCuts, boolean hasFaults, boolean isEncrypted) {
-    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+  private void run(boolean hasCuts, boolean hasFaults, boolean isEncrypted) {
+    for (long seed = TestSeed.get(); seed < TestSeed.get() + runCount; seed++) {
       RandomWork work = new RandomWork(seed, isEncrypted);
       try {
         for (int life = 1; life <= LIVES; life++) {

@@ -19,6 +19,7 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.TestStore.Listener;
 import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.testing.Nightly;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -544,6 +545,7 @@ class HydraDbTest {
 
   /** A tenth of what HydraDB claims, so that a busy machine passes; benchmarks/events has more. */
   @Test
+  @Nightly
   void figures_appendsTakeWhatIsClaimed(@TempDir Path directory) throws IOException {
     try (EventStore store = EventStore.open(directory.resolve("synced"))) {
       assertThat(bestRate(store, 100)).isGreaterThan(50);

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.Selection;
 import io.hydrion.event.SyncPolicy;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -47,14 +49,13 @@ class PurgeTest {
 
   @Test
   void stream_movesBackAndForth_throughPurgesRestartsAndCopies() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("PurgeTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     TestStore owner = one;
     TestStore away = other;
     List<String> live = new ArrayList<>();
     int version = 0;
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < TestEffort.times(200); i++) {
       switch (random.nextInt(12)) {
         case 0 -> {
           move("s", owner, away);

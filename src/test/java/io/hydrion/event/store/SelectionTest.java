@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Collections;
@@ -24,7 +25,7 @@ class SelectionTest {
 
   @Test
   void anySelection_yieldsWhatAForwardReadHas() throws IOException {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 400; i++) {
       String stream = List.of("a1", "a2", "b").get(random.nextInt(3));

@@ -10,6 +10,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -77,8 +78,7 @@ class StoreCopyTest {
 
   @Test
   void copy_hasTheSame_afterAnyWork() throws IOException {
-    long seed = System.nanoTime();
-    System.out.println("StoreCopyTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < TestEffort.times(600); i++) {
       String stream = "s" + random.nextInt(5);

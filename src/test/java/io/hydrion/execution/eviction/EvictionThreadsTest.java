@@ -8,6 +8,8 @@ import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.Nightly;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,6 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Many threads write, read and delete while all of them evict . */
+@Nightly
 class EvictionThreadsTest {
   private static final int THREADS = 4;
   private static final int WRITES = 5000;
@@ -39,7 +42,7 @@ class EvictionThreadsTest {
         "volatile-ttl"
       })
   void manyThreads_stayWithinMaxmemory_andLoseOnlyWholeKeys(String policy) throws Exception {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Config config =
         Config.builder()
             .maxmemory(MAXMEMORY)

@@ -14,10 +14,12 @@ import io.hydrion.config.ShutdownOption;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -53,7 +55,7 @@ class TieringTest extends StoreServers {
 
   @Parameter String engine;
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
 
   private Hydrion startWith(String options, String... directives) {
     String store = "store s maxmemory " + LIMIT + " engine " + engine + options;
@@ -108,6 +110,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void allKeysStay_andAreListedOnce_whileMemoryStaysWithinTheLimit() {
     Hydrion server = startWith("");
     HydrionClient client = fill(server, "");
@@ -180,6 +183,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void concurrentTransfers_loseNothing_andEachSnapshotIsOfOneMoment() throws Exception {
     Hydrion server = startWith("");
     HydrionClient admin = in(server, "s");
@@ -319,6 +323,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void atMaxdisk_neitherReadsNorARestartCostAKey() {
     String options = " maxdisk 1mb";
     Hydrion first = startWith(options, "appendonly yes");
@@ -351,6 +356,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void keysOnDisk_expireWithoutBeingRead_andFreeTheirSpace() {
     Hydrion server = startWith("");
     HydrionClient client = in(server, "s");
@@ -370,6 +376,7 @@ class TieringTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"appendonly yes", "save 3600 1"})
+  @Integration
   void afterACleanStop_onlyTheDiskEngineReopensInPlace_unlessTheFilesHaveChanged(String files)
       throws IOException {
     Hydrion server = startWith("", files);
@@ -419,6 +426,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void encryption_coversKeysAndValues() throws IOException {
     String keys = "encryption-key-file " + TestKeys.write(directory.resolve("keys"), 1);
     Hydrion server = startWith("", keys, "appendonly yes");
@@ -522,6 +530,7 @@ class TieringTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Integration
   void tierThatIsDeletedOrDamaged_goesOnInNewFiles(boolean isDeleted) throws IOException {
     String[] directives = {"appendonly yes", "tier-memory 4mb"};
     Hydrion server = startWith("", directives);

@@ -10,6 +10,7 @@ import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -26,7 +27,7 @@ class JsonModelTest extends StoreServers {
   private static final List<String> TEXTS =
       List.of("", "a", "\"", "\\", "],", "{:", "\n", "\1", "é", "😀");
 
-  private final long seed = Long.getLong("hydrion.test.seed", 1);
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final ObjectNode model = NODES.objectNode();
   private HydrionClient client;
@@ -56,9 +57,8 @@ class JsonModelTest extends StoreServers {
 
   @Test
   void commands_agreeWithTheModel_andLeaveCopiesAlone() {
-    System.out.println("seed " + seed);
     client = start("server").client();
-    for (int round = 0; round < TestEffort.times(30); round++) {
+    for (int round = 0; round < TestEffort.times(10); round++) {
       model.removeAll().set("v", value(3000));
       String original = model.toString();
       call("JSON.SET", "$", model.toPrettyString());

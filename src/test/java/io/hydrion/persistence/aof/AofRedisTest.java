@@ -15,6 +15,8 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
@@ -28,13 +30,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A real Redis opens our directory, and we open its. */
-@EnabledIf("io.hydrion.testing.RealRedis#isInstalled")
+@Integration
 class AofRedisTest {
   private static final SnapshotWriter EMPTY =
       out -> {
@@ -139,11 +140,14 @@ class AofRedisTest {
 
   /** Runs Redis's tool, which must find nothing wrong. */
   private void checkByRedis(String... options) throws Exception {
-    List<String> command = new ArrayList<>(List.of("redis-check-aof"));
-    command.addAll(List.of(options));
+    List<String> command = new ArrayList<>(List.of(options));
     command.add("appendonlydir/appendonly.aof.manifest");
     Process check =
-        new ProcessBuilder(command).directory(dir.toFile()).redirectErrorStream(true).start();
+        Program.REDIS_CHECK_AOF
+            .command(command)
+            .directory(dir.toFile())
+            .redirectErrorStream(true)
+            .start();
     String said = Bytes.string(check.getInputStream().readAllBytes());
     assertThat(check.waitFor()).as(said).isZero();
   }

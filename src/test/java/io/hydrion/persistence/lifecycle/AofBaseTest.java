@@ -6,8 +6,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
@@ -23,14 +25,12 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The base of a log in commands ({@code aof-use-rdb-preamble no}), beside a real Redis's. */
-@EnabledIf("io.hydrion.testing.RealRedis#isInstalled")
-@SuppressWarnings("try") // nobody interrupts a test
+@Integration
 class AofBaseTest {
   private static final Duration WAIT_MAX = Duration.ofSeconds(60);
   private static final int[] DATABASES = {0, 3, 15};
@@ -38,12 +38,10 @@ class AofBaseTest {
 
   @TempDir Path ours;
   @TempDir Path theirs;
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
-  AofBaseTest() {
-    System.out.println("AofBaseTest seed " + seed);
-  }
+  AofBaseTest() {}
 
   private interface Caller {
     void call(String... words) throws IOException;
@@ -233,7 +231,6 @@ class AofBaseTest {
     List<String[]> commands = dataset();
     String digest;
     try (RealRedis redis = redis(theirs)) {
-      redis.assumeReference(); // digests and rewrites differ between versions
       fill(commands, words -> assertThat(redis.call(words).getFirst()).doesNotStartWith("-"));
       digest = redis.call("DEBUG", "DIGEST").getFirst();
       redis.call("BGREWRITEAOF");

@@ -12,6 +12,7 @@ import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -61,7 +62,10 @@ class DiskPurgeTest {
   private static Hydrion start(Path directory, Clock clock, Disk disk, String... more) {
     String[] settings = {"rdbcompression", "no", "repl-diskless-sync-delay", "0"};
     return TestServers.start(
-        KeptServers.config(directory, settings, more), clock, new SplittableRandom(), disk);
+        KeptServers.config(directory, settings, more),
+        clock,
+        new SplittableRandom(TestSeed.get()),
+        disk);
   }
 
   private Hydrion start(String... more) {

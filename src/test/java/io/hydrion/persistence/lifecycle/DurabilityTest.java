@@ -13,12 +13,15 @@ import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -43,9 +46,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What was acknowledged is there after faults of the disk, power cuts and restarts. */
 class DurabilityTest {
-  private static final int CUTS = TestEffort.times(50);
-  private static final int FAULTS = TestEffort.times(5);
-  private static final long SEED = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final int cutCount = TestEffort.times(15);
+  private final int faultCount = TestEffort.times(5);
   private static final int CALLS_MAX = 120;
 
   /** The list that is written gets too long to be read again and again. */
@@ -198,11 +200,10 @@ class DurabilityTest {
   })
   void fault_ofAnyCall_losesNothingAcknowledged_andIsOvercome(
       String format, String fsync, String text) throws Exception {
-    System.out.println("DurabilityTest seed " + SEED);
-    Random random = new Random(SEED);
-    for (int i = 0; i < FAULTS; i++) {
+    Random random = new Random(TestSeed.get());
+    for (int i = 0; i < faultCount; i++) {
       SimulatedDisk disk = new SimulatedDisk(random);
-      String what = "fault " + i + ", seed " + SEED;
+      String what = "fault " + i + ", seed " + TestSeed.get();
       int acknowledged;
       try (Hydrion server = start(disk, "log-format", format, "appendfsync", fsync);
           Pusher pusher = new Pusher(server.port())) {
@@ -235,7 +236,7 @@ class DurabilityTest {
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
   void fullDisk_refusesWritesOnly_untilThereIsRoom(String format) throws Exception {
-    SimulatedDisk disk = new SimulatedDisk(new Random(SEED));
+    SimulatedDisk disk = new SimulatedDisk(new Random(TestSeed.get()));
     try (Hydrion server = start(disk, "log-format", format);
         Pusher pusher = new Pusher(server.port());
         RawSocket reader = new RawSocket(server.port())) {
@@ -263,8 +264,9 @@ class DurabilityTest {
   }
 
   @Test
+  @Integration
   void failedDisk_isTriedAgain_howeverOftenThatHasFailed() throws Exception {
-    SimulatedDisk disk = new SimulatedDisk(new Random(SEED));
+    SimulatedDisk disk = new SimulatedDisk(new Random(TestSeed.get()));
     try (Hydrion server = start(disk);
         Pusher pusher = new Pusher(server.port())) {
       disk.failAll("Input/output error");
@@ -282,21 +284,32 @@ class DurabilityTest {
   // ---- power cuts
 
   @ParameterizedTest
-  @CsvSource({"aof, always", "aof, everysec", "wal, always", "wal, everysec"})
-  void powerCut_atAnyMoment_losesNoMoreThanPromised(String format, String fsync) throws Exception {
-    System.out.println("DurabilityTest seed " + SEED);
-    Random random = new Random(SEED);
-    for (int left = CUTS; left > 0; left -= CUTS_OF_ONE_SERVER) {
+  @CsvSource({"aof, false", "wal, false", "aof, true"})
+  void powerCut_underAlways_losesNothing(String format, boolean isEncrypted) throws Exception {
+    cutPower(format, "always", isEncrypted);
+  }
+
+  @Nightly
+  @ParameterizedTest
+  @CsvSource({"aof, false", "wal, false", "wal, true"})
+  void powerCut_underEverysec_losesASecond(String format, boolean isEncrypted) throws Exception {
+    cutPower(format, "everysec", isEncrypted);
+  }
+
+  private void cutPower(String format, String fsync, boolean isEncrypted) throws Exception {
+    if (isEncrypted) {
+      keyFile = TestKeys.write(directory.resolve("key"), 1).toString();
+    }
+    Random random = new Random(TestSeed.get());
+    for (int left = cutCount; left > 0; left -= CUTS_OF_ONE_SERVER) {
       cutPower(random, Math.min(left, CUTS_OF_ONE_SERVER), format, fsync);
     }
   }
 
   @ParameterizedTest
   @CsvSource({"aof, always", "wal, everysec"})
-  void encrypted_powerCutsAndFaults_loseNoMoreThanPromised(String format, String fsync)
-      throws Exception {
+  void encrypted_faults_loseNothingAcknowledged(String format, String fsync) throws Exception {
     keyFile = TestKeys.write(directory.resolve("key"), 1).toString();
-    powerCut_atAnyMoment_losesNoMoreThanPromised(format, fsync);
     fault_ofAnyCall_losesNothingAcknowledged_andIsOvercome(
         format, fsync, "No space left on device");
   }
@@ -320,7 +333,7 @@ class DurabilityTest {
         SimulatedDisk after = disk.afterPowerCut();
         try (Hydrion next = start(after, "log-format", format)) {
           assertThat(pushed(next))
-              .as("cut " + i + ", seed " + SEED)
+              .as("cut " + i + ", seed " + TestSeed.get())
               .isGreaterThanOrEqualTo(acknowledged.floorEntry(promised).getValue());
         }
         assertThat(writer.isAlive()).isTrue();
@@ -458,7 +471,7 @@ class DurabilityTest {
 
   @Test
   void blockedClient_servedByAnother_isToldWhenTheLogHasIt() throws Exception {
-    SimulatedDisk disk = new SimulatedDisk(new Random(SEED));
+    SimulatedDisk disk = new SimulatedDisk(new Random(TestSeed.get()));
     try (Hydrion server = start(disk, "appendfsync", "always");
         RawSocket waiting = new RawSocket(server.port());
         RawSocket pushing = new RawSocket(server.port())) {

@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.replication.FakeReplica;
 import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.util.io.EncryptionKeys;
 import java.io.EOFException;
@@ -16,7 +17,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -98,7 +98,7 @@ class FullSyncWithoutRoomTest {
   }
 
   @Test
-  @Tag("long")
+  @Integration
   void replicaThatTakesNothing_isDroppedOnceWritersWaitForIt() throws IOException {
     int keys = 5000; // far more than the buffers of a socket take
     start(keys, "repl-timeout", "3600");

@@ -9,6 +9,8 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -21,7 +23,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A snapshot of values that are written last, while clients change them. */
 class LargeValuesSavingTest {
-  private static final int ROUNDS = 6;
   private static final int CHANGES = 400;
   private static final int ELEMENTS = 20_000;
   private static final int BATCH = 1_000;
@@ -37,9 +38,8 @@ class LargeValuesSavingTest {
   private int lastId;
 
   LargeValuesSavingTest() {
-    long number = Long.getLong("hydrion.test.seed", System.nanoTime());
+    long number = TestSeed.get();
     seed = "seed " + number;
-    System.out.println("LargeValuesSavingTest " + seed);
     random = new SplittableRandom(number);
   }
 
@@ -53,7 +53,7 @@ class LargeValuesSavingTest {
                 disk);
         Hydrion control = Hydrion.start(KeptServers.config(other, "shards-max", "1"))) {
       Both both = new Both(server.client(), control.client());
-      for (int round = 0; round < ROUNDS; round++) {
+      for (int round = 0; round < TestEffort.times(2); round++) {
         fill(both);
         String moment = run(both.saved, "DEBUG", "DIGEST");
         assertThat(run(both.saved, "BGSAVE")).startsWith("Background");

@@ -3,10 +3,10 @@ package io.hydrion.persistence.lifecycle;
 import static io.hydrion.testing.KeptServers.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RandomCommands;
@@ -14,6 +14,7 @@ import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,7 +24,6 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,12 +31,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Random commands, and then another server that begins with their append log: it has the same keys.
- * The system property {@code hydrion.test.seed} repeats a run.
  */
-@Tag("long")
+@Integration
 public class ReplayedLogTest {
   private static final int ROUNDS = 5;
-  private static final int COMMANDS = TestEffort.times(1_500);
+  private final int commandCount = TestEffort.times(1_500);
   private static final int DATABASES = 16;
   private static final int WAIT_MILLIS = 20_000;
 
@@ -141,8 +140,7 @@ public class ReplayedLogTest {
   private boolean isRewritten;
 
   private void prepare(String title) {
-    seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("ReplayedLogTest " + title + " seed " + seed);
+    seed = TestSeed.get();
     random = new SplittableRandom(seed);
     commands = new RandomCommands(random.split(), true);
   }
@@ -297,7 +295,6 @@ public class ReplayedLogTest {
 
   @Test
   void redis_hasTheSameKeys() throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed: nothing to compare with");
     prepare("Redis");
     String checksums = random.nextBoolean() ? "yes" : "no";
     for (int round = 0; round < ROUNDS; round++) {
@@ -322,7 +319,6 @@ public class ReplayedLogTest {
       all.addAll(List.of("--enable-debug-command", "yes"));
       all.addAll(List.of("--stream-node-max-entries", "3"));
       try (RealRedis redis = RealRedis.start(directory, port, all.toArray(String[]::new))) {
-        redis.assumeReference();
         await()
             .atMost(Duration.ofMillis(WAIT_MILLIS))
             .until(() -> redis.call("PING").equals(List.of("PONG")));
@@ -344,7 +340,7 @@ public class ReplayedLogTest {
       HydrionClient observer = server.newClient();
       run(observer, "DEBUG", "SET-ACTIVE-EXPIRE", "0"); // only commands change anything
       String digest = run(observer, "DEBUG", "DIGEST");
-      for (int i = 0; i < COMMANDS; i++) {
+      for (int i = 0; i < commandCount; i++) {
         String[] words = nextCommand();
         if (mayWait(words)) {
           continue;
@@ -409,7 +405,7 @@ public class ReplayedLogTest {
       String id = waiting.call("CLIENT", "ID").substring(1).trim();
       boolean waits = false;
       one.call("SELECT", "" + random.nextInt(2));
-      for (int i = 0; i < COMMANDS; i++) {
+      for (int i = 0; i < commandCount; i++) {
         String[] words = nextCommand();
         if (movesClock && mayWait(words)) {
           continue;

@@ -11,9 +11,11 @@ import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -53,8 +55,7 @@ class SavingTest {
 
   @Test
   void snapshot_ofAnyMoment_hasTheKeysOfThatMoment() throws Exception {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("SavingTest seed " + seed);
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     RandomCommands commands = new RandomCommands(random.split(), true);
     try (Hydrion server = start("shards-max", "2");
@@ -264,6 +265,7 @@ class SavingTest {
   }
 
   @Test
+  @Integration
   void savePoint_whenReached_savesInBackground() {
     disk.gate.release(10);
     try (Hydrion server = start("save", "1 3")) {
@@ -349,6 +351,7 @@ class SavingTest {
   }
 
   @Test
+  @Integration
   void bgsave_asSoonAsTheLastIsToldToBeOver_isStarted() {
     try (Hydrion server = start()) {
       HydrionClient client = server.client();

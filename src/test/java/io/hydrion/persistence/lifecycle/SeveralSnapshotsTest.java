@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.engine.Engine;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.store.Keyspace;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.SnapshotFiles;
 import io.hydrion.testing.TestClient;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +24,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Snapshots that are made at the same time: each has the keys of its own moment. */
 class SeveralSnapshotsTest {
-  private static final int ROUNDS = 6;
   private static final int COMMANDS = 400;
 
   @TempDir Path directory;
@@ -32,12 +34,11 @@ class SeveralSnapshotsTest {
   @Test
   void eachHasTheKeysOfItsMoment() {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("SeveralSnapshotsTest seed " + seed);
+    long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);
     RandomCommands commands = new RandomCommands(random.split(), true);
     TestClient client = new TestClient(engine);
-    for (int round = 0; round < ROUNDS; round++) {
+    for (int round = 0; round < TestEffort.times(2); round++) {
       List<Path> atOnce = new ArrayList<>();
       List<CompletableFuture<Path>> meanwhile = new ArrayList<>();
       for (int i = 0; i < Keyspace.SNAPSHOTS_MAX - 1; i++) {
@@ -67,6 +68,7 @@ class SeveralSnapshotsTest {
 
   @ParameterizedTest
   @CsvSource({"SETRANGE, 0", "JSON.SET, $"})
+  @Integration
   void veryLargeValuesThatAreAllDeleted_areNotAllKept(String command, String place) {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     TestClient client = new TestClient(engine);

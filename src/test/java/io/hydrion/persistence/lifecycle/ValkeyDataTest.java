@@ -3,12 +3,13 @@ package io.hydrion.persistence.lifecycle;
 import static io.hydrion.testing.KeptServers.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.cli.CheckRdb;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import java.io.ByteArrayOutputStream;
@@ -24,23 +25,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real valkey-server's data directory, and keys that it sends. */
-@SuppressWarnings("try") // nobody interrupts a test
+@Integration
 class ValkeyDataTest {
   private static final String EXPIRY = "4000000000000";
 
   @TempDir Path directory;
 
   @BeforeEach
-  void valkeyIsThere() {
-    assumeTrue(RealRedis.isInstalled(RealRedis.VALKEY));
-  }
+  void valkeyIsThere() {}
 
   private RealRedis startValkey(String... more) throws Exception {
     int port = RealRedis.freePort();
     Stream<String> args =
         Stream.of("--port", Integer.toString(port), "--save", "", "--enable-debug-command", "yes");
     return RealRedis.startProgram(
-        RealRedis.VALKEY,
+        Program.VALKEY_SERVER,
         directory,
         port,
         Stream.concat(args, Stream.of(more)).toArray(String[]::new));

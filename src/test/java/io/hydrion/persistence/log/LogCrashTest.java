@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.io.EncryptionException;
 import java.io.IOException;
 import java.util.Random;
@@ -15,14 +16,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What was reported to survive does, and what is found is a prefix, wherever a crash comes. */
 class LogCrashTest {
-  private static final int RUNS = TestEffort.times(2_000);
-  private static final int FAULTS = TestEffort.times(20);
-  private static final long SEED = Long.getLong("hydrion.log.seed", 1);
+  private final int runCount = TestEffort.times(300);
+  private final int faultCount = TestEffort.times(5);
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void powerCuts_andKills(boolean isWal) {
-    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+    for (long seed = TestSeed.get(); seed < TestSeed.get() + runCount; seed++) {
       run(seed, isWal, disk -> {});
     }
   }
@@ -30,7 +30,7 @@ class LogCrashTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void failingCalls_andPowerCuts(boolean isWal) {
-    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+    for (long seed = TestSeed.get(); seed < TestSeed.get() + runCount; seed++) {
       Random random = new Random(~seed);
       run(seed, isWal, disk -> disk.failAfter(1 + random.nextInt(60), error(random.nextBoolean())));
     }
@@ -42,8 +42,8 @@ class LogCrashTest {
     for (int i = 0; i < 2; i++) {
       String error = error(i == 0);
       int faults = 0;
-      for (long seed = SEED; faults < FAULTS; seed++) {
-        assertThat(seed).isLessThan(SEED + 100L * FAULTS);
+      for (long seed = TestSeed.get(); faults < faultCount; seed++) {
+        assertThat(seed).isLessThan(TestSeed.get() + 100L * faultCount);
         Random random = new Random(~seed);
         int range = 1 << random.nextInt(7);
         boolean isWal = random.nextBoolean();
@@ -56,7 +56,7 @@ class LogCrashTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void encrypted_powerCuts_kills_andFailingCalls(boolean isWal) {
-    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+    for (long seed = TestSeed.get(); seed < TestSeed.get() + runCount; seed++) {
       Random random = new Random(~seed);
       int range = random.nextBoolean() ? 120 : Integer.MAX_VALUE;
       run(

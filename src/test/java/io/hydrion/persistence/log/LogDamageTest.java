@@ -9,6 +9,7 @@ import io.hydrion.persistence.log.LogModel.Found;
 import io.hydrion.persistence.rdb.MemoryFile;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.persistence.wal.WalReader;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Bytes;
@@ -19,17 +20,15 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A log that was cut or damaged gives a prefix or a complaint, never wrong data. */
-@Tag("long")
+@Integration
 class LogDamageTest {
   private static final int RECORDS = 40;
-  private static final int LONG = TestEffort.times(8 << 10);
 
   /** How much behind a record is looked at, which has the mark of a sync. */
   private static final int REST = 4096;
@@ -212,7 +211,7 @@ class LogDamageTest {
             new LogModel.TestClock(),
             FsyncPolicy.ALWAYS)) {
       log.resume(out -> out.write(LogModel.snapshot(0), 0, LogModel.snapshot(0).length));
-      for (int i = 0; log.appendedPosition() < LONG; i++) {
+      for (int i = 0; log.appendedPosition() < TestEffort.times(8 << 10); i++) {
         byte[] record = LogModel.command("SET", "key" + i, "v".repeat(i % 100));
         log.append(record, 0, record.length);
         if (i % 7 == 0) {

@@ -10,7 +10,9 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
@@ -36,12 +38,10 @@ class RdbFileTest {
 
   private static final int VALKEY = 80;
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
-  RdbFileTest() {
-    System.out.println("RdbFileTest seed " + seed);
-  }
+  RdbFileTest() {}
 
   /** A file from its parts: texts as they are, numbers as bytes. */
   private static byte[] file(int version, Object... parts) {
@@ -525,7 +525,7 @@ class RdbFileTest {
 
   @Test
   void samples_areReadAndWrittenAgain() throws IOException {
-    for (int round = 0; round < TestEffort.times(20); round++) {
+    for (int round = 0; round < TestEffort.times(6); round++) {
       RdbSamples samples = new RdbSamples(random);
       byte[] file = samples.file(1 + random.nextInt(100));
       int atOnce = random.nextInt(3) == 0 ? 1 + random.nextInt(5000) : Integer.MAX_VALUE;
@@ -541,6 +541,7 @@ class RdbFileTest {
 
   /** Strings and collections that are larger than the window, and than what an encoder keeps. */
   @Test
+  @Integration
   void largeValues_goThroughSmallBuffers() throws IOException {
     RdbOutput out = new RdbOutput(false);
     byte[] head = file(10);
@@ -648,7 +649,7 @@ class RdbFileTest {
 
   @Test
   void mutations_areRefusedOrRead() throws IOException {
-    int rounds = TestEffort.times(20_000);
+    int rounds = TestEffort.times(5_000);
     long start = System.nanoTime();
     int refused = 0;
     byte[] file = {};

@@ -3,10 +3,12 @@ package io.hydrion.persistence.rdb;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,20 +25,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A real redis-server loads our files, and we load its, to the same content. */
-@SuppressWarnings("try") // nobody interrupts a test
+@Integration
 class RdbRedisTest {
   @TempDir Path directory;
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
-  RdbRedisTest() {
-    System.out.println("RdbRedisTest seed " + seed);
-  }
+  RdbRedisTest() {}
 
   @BeforeEach
-  void redisIsThere() {
-    assumeTrue(RealRedis.isInstalled());
-  }
+  void redisIsThere() {}
 
   private RealRedis start(String... more) throws Exception {
     int port = RealRedis.freePort();
@@ -45,7 +43,7 @@ class RdbRedisTest {
 
   private RealRedis startValkey() throws Exception {
     int port = RealRedis.freePort();
-    return RealRedis.startProgram(RealRedis.VALKEY, directory, port, arguments(port));
+    return RealRedis.startProgram(Program.VALKEY_SERVER, directory, port, arguments(port));
   }
 
   private static String[] arguments(int port, String... more) {
@@ -187,7 +185,6 @@ class RdbRedisTest {
 
   @Test
   void savedByValkey_loadsHere_andOursLoadsInRedis() throws Exception {
-    assumeTrue(RealRedis.isInstalled(RealRedis.VALKEY));
     byte[] theirs;
     Map<String, Object> expected;
     List<String> expiries;
@@ -251,8 +248,8 @@ class RdbRedisTest {
   /** The files that Redis's own tests load, where its sources are. */
   @Test
   void filesOfRedisItself_loadAsThere() throws Exception {
-    Path assets = RealRedis.referenceFolder().resolve("source/tests/assets");
-    assumeTrue(Files.isDirectory(assets));
+    Path assets = Program.referenceFolder().resolve("source/tests/assets");
+    assertThat(assets).isDirectory();
     List<Path> files;
     try (Stream<Path> all = Files.list(assets)) {
       files = all.filter(file -> file.toString().endsWith(".rdb")).sorted().toList();

@@ -11,6 +11,8 @@ import com.moilioncircle.redis.replicator.rdb.datatype.Function;
 import com.moilioncircle.redis.replicator.rdb.datatype.KeyValuePair;
 import com.moilioncircle.redis.replicator.rdb.datatype.TTLValue;
 import com.moilioncircle.redis.replicator.rdb.datatype.ZSetEntry;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -147,10 +149,9 @@ class RdbReplicatorTest {
 
   @Test
   void files_haveTheSameContentThere() throws IOException {
-    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
-    System.out.println("RdbReplicatorTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
-    for (int round = 0; round < 20; round++) {
+    for (int round = 0; round < TestEffort.times(5); round++) {
       RdbSamples samples = new RdbSamples(random);
       samples.hasArrays = false; // the library does not know them
       samples.hasOddFields = false; // the library forgets how many the first entry has

@@ -2,6 +2,7 @@ package io.hydrion.persistence.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
 import java.io.ByteArrayOutputStream;
@@ -55,7 +56,7 @@ class SnapshotQueueTest {
 
   @Test
   void piecesOfSeveral_comeWholeAndInTheOrderOfEach() throws Exception {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     List<Thread> putters = new ArrayList<>();
     for (int k = 0; k < PUTTERS; k++) {
       putters.add(putting(k, seed));

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.store.Entry;
+import io.hydrion.testing.Integration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
+@Integration
 class SnapshotWarmUpTest {
   @Test
   void allKeys_areInEachSnapshot() throws Exception {

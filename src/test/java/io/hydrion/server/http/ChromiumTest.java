@@ -2,28 +2,25 @@ package io.hydrion.server.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
 import io.hydrion.TestServers;
-import java.io.File;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A hostile page in a real browser attacks a server that has no password. */
-@Tag("long")
 @Timeout(120)
+@Integration
 class ChromiumTest {
   /** To the browser this is an address in the user's network, which gets no Sec-Fetch-Site. */
   private static final String NEIGHBOUR = "192.0.2.1";
@@ -80,10 +77,6 @@ class ChromiumTest {
 
   @Test
   void hostilePage_neitherWritesNorReads() throws Exception {
-    assumeTrue(
-        Stream.of(System.getenv("PATH").split(File.pathSeparator))
-            .anyMatch(folder -> Files.isExecutable(Path.of(folder, "chromium"))),
-        "needs chromium");
     HttpServer site =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
     int sitePort = site.getAddress().getPort();
@@ -130,7 +123,6 @@ class ChromiumTest {
     List<String> command =
         new ArrayList<>(
             List.of(
-                "chromium",
                 "--headless",
                 "--disable-gpu",
                 "--disable-quic",
@@ -146,7 +138,8 @@ class ChromiumTest {
     }
     command.add(url);
     Process browser =
-        new ProcessBuilder(command)
+        Program.CHROMIUM
+            .command(command)
             .redirectErrorStream(true)
             .redirectOutput(directory.resolve("log").toFile())
             .start();

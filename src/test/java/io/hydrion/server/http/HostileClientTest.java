@@ -3,6 +3,7 @@ package io.hydrion.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LoggedFaults;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.util.Bytes;
@@ -187,6 +188,7 @@ class HostileClientTest {
 
   /** A header or a body that never ends does not hold a connection for ever. */
   @Test
+  @Integration
   void slowClients_areClosed() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("http-timeout", "1")) {
       assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: loc")).isEmpty();
@@ -255,6 +257,7 @@ class HostileClientTest {
   }
 
   @Test
+  @Integration
   void peersThatDoNotLogIn_areClosedInTime_onBothPorts() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("requirepass", "x", "auth-timeout", "1");
         Socket known = new Socket("127.0.0.1", http.server.port());
@@ -270,6 +273,7 @@ class HostileClientTest {
   }
 
   @Test
+  @Integration
   void withoutAPassword_onlyAnIncompleteRequestHasToHurry() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("auth-timeout", "1");
         Socket silent = new Socket("127.0.0.1", http.server.port())) {
@@ -283,6 +287,7 @@ class HostileClientTest {
   /** Otherwise a month of requests would get a client closed. */
   @ParameterizedTest
   @EnumSource(HttpClient.Version.class)
+  @Integration
   void answeredRequests_countNoMore(HttpClient.Version version) throws Exception {
     try (HttpServerFixture http = new HttpServerFixture()) {
       try (HttpClient client = HttpClient.newBuilder().version(version).build()) {

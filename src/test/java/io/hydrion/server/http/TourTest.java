@@ -1,9 +1,9 @@
 package io.hydrion.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs what the tour shows of HTTP, as it is written there; only the ports are others. */
 @Timeout(60)
+@Integration
 class TourTest {
   private static final String FENCE = "```";
 
@@ -55,7 +56,6 @@ class TourTest {
 
   @Test
   void examples_doWhatTheTourSays() throws Exception {
-    assumeTrue(RealRedis.isInstalled("redis-cli") && RealRedis.isInstalled("curl"));
     int curls = 0;
     try (HttpServerFixture http = new HttpServerFixture()) {
       for (Example example : examples()) {
@@ -75,7 +75,7 @@ class TourTest {
 
   private void run(String command, String expected) throws Exception {
     Process process =
-        new ProcessBuilder("sh", "-c", "exec " + command)
+        Program.shell("exec " + command, Program.CURL, Program.REDIS_CLI)
             .directory(directory.toFile())
             .redirectError(directory.resolve("errors").toFile())
             .start();

@@ -8,6 +8,7 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Descriptors;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -22,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Ten thousand clients at once, many of them badly behaved. */
+@Nightly
 class ConnectionsTest {
   private static final int IDLE_WANTED = 10_000;
   private static final int SLOW = 100;

@@ -1,12 +1,13 @@
 package io.hydrion.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -20,7 +21,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The same odd bytes to Hydrion and to a real Redis: the same bytes back, the same connections
  * closed.
  */
-@Tag("long")
+@Integration
 class RawBytesDifferentialTest {
   /** How long a connection stays silent before it is taken for one that stays open. */
   private static final int QUIET_MILLIS = 1500;
@@ -40,11 +40,9 @@ class RawBytesDifferentialTest {
 
   @BeforeAll
   static void startBoth(@TempDir Path directory) throws Exception {
-    assumeTrue(RealRedis.isInstalled(), "redis-server is not installed");
     redisPort = RealRedis.freePort();
     String port = Integer.toString(redisPort);
     redis = RealRedis.start(directory, redisPort, "--port", port, "--save", "");
-    redis.assumeReference();
     hydrion = Hydrion.start(Config.builder().port(0).bind("127.0.0.1").build());
   }
 
@@ -348,7 +346,7 @@ class RawBytesDifferentialTest {
 
   @Test
   void randomBytes_asRedis() throws Exception {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     compare(random(new SplittableRandom(seed)), "seed " + seed + ": ");
   }
 

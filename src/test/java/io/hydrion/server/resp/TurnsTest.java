@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.session.ClientOutput;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;
 import java.time.Duration;
@@ -114,6 +115,7 @@ class TurnsTest {
   }
 
   @Test
+  @Integration
   void longCommands_letOthersBetween() throws Exception {
     try (WireClient slow = connect();
         WireClient other = connect()) {

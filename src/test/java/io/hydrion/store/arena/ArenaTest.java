@@ -3,6 +3,7 @@ package io.hydrion.store.arena;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -111,8 +112,7 @@ class ArenaTest {
 
   @Test
   void randomAllocateAndFree_agreesWithModel() {
-    long seed = System.nanoTime();
-    System.out.println("ArenaTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     List<Block> blocks = new ArrayList<>();
     long used = 0;

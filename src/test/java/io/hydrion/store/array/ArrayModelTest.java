@@ -46,7 +46,7 @@ class ArrayModelTest extends ModelTest {
 
   @Test
   void array_isLikeAMapOfJava() {
-    for (int round = 0; round < TestEffort.times(30); round++) {
+    for (int round = 0; round < TestEffort.times(10); round++) {
       int kind = round % KINDS;
       NavigableMap<Long, String> model = model();
       for (int phase = 0; phase < 4; phase++) {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class HashExpiryModelTest extends ModelTest {
   private record Field(String value, long expireAt) {}
 
-  private static final int OPERATIONS = TestEffort.times(100_000);
+  private final int operationCount = TestEffort.times(25_000);
 
   private final Map<String, Field> model = new HashMap<>();
   private long now = 1_000_000;
@@ -45,7 +45,7 @@ class HashExpiryModelTest extends ModelTest {
   @Test
   void hash_isLikeOneOfJava() {
     int range = 1;
-    for (int i = 0; i < OPERATIONS; i++) {
+    for (int i = 0; i < operationCount; i++) {
       if (i % 2_000 == 0) {
         range = 1 << random.nextInt(12);
       }

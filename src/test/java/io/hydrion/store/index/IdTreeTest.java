@@ -10,6 +10,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.stream.StreamBlocks;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Comparator;
 import java.util.Map;
@@ -29,14 +30,13 @@ class IdTreeTest {
   private final Keyspace keyspace = new Keyspace(1, 2, 42, ValueTypes.BUILT_IN);
   private final Shard shard = keyspace.shard(0);
   private final TreeMap<Id, Integer> model = new TreeMap<>(UNSIGNED);
-  private Random random = new Random();
+  private Random random = new Random(TestSeed.get());
   private IdTree tree;
   private OverflowBlocks parts;
 
   @BeforeEach
   void start() {
-    long seed = System.nanoTime();
-    System.out.println("IdTreeTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
     shard.lock();
     Partition partition = shard.partitionForWrite(0);

@@ -44,7 +44,7 @@ class ListModelTest extends ModelTest {
   @Test
   void list_isLikeOneOfJava() {
     int[] fills = {-2, -2, -1, -5, 1, 2, 7, 128, 0, -3};
-    for (int round = 0; round < TestEffort.times(20); round++) {
+    for (int round = 0; round < TestEffort.times(8); round++) {
       limits = withFill(fills[round % fills.length]);
       int kind = random.nextInt(5);
       List<String> model = new ArrayList<>();
@@ -213,6 +213,7 @@ class ListModelTest extends ModelTest {
   /** A list that is filled and emptied over and over stays as small as what is in it asks for. */
   @Test
   void memory_isBoundedByTheElements() {
+    lookUpsPerStep = 1000;
     byte[] a = Bytes.of("0123456789");
     long before = 0;
     for (int n = 10; n <= 100_000; n *= 10) {

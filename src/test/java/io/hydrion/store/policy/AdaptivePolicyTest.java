@@ -2,6 +2,8 @@ package io.hydrion.store.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -20,7 +22,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
 
   private record Key(int hash, int bits, long expireAt, long bytes) implements EvictionPolicy.Key {}
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final AdaptivePolicy policy = new AdaptivePolicy(() -> random);
   private final Map<Integer, Key> cache = new HashMap<>();
@@ -39,7 +41,6 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
 
   @BeforeEach
   void attach() {
-    System.out.println("AdaptivePolicyTest seed " + seed);
     policy.attach(this);
   }
 
@@ -147,6 +148,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   /** A small store wraps the clock often, and a large one has more keys than 24 bits count. */
   @ParameterizedTest
   @ValueSource(longs = {256, 100_000_000})
+  @Integration
   void olderKey_scoresHigher_whateverTheSizeAndAgeOfTheStore(long size) {
     EvictionPolicy.Store small =
         new EvictionPolicy.Store() {

@@ -4,27 +4,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.hydrion.store.Partition;
+import io.hydrion.testing.TestSeed;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.SplittableRandom;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The estimate for an LRU cache under uniform reads, which hits its share of the keys. */
 class MissRatioCurveTest {
   private static final long LIMIT = 4_000_000;
 
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final LinkedHashSet<Integer> cache = new LinkedHashSet<>();
   private long hits;
   private long misses;
   private final MissRatioCurve curve = new MissRatioCurve(LIMIT, () -> hits + misses, () -> misses);
-
-  @BeforeEach
-  void printSeed() {
-    System.out.println("MissRatioCurveTest seed " + seed);
-  }
 
   /** The keys are their own hashes. */
   private void read(int reads, int firstKey, int keys, long bytes) {

@@ -2,12 +2,13 @@ package io.hydrion.store.tier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
 class CuckooFilterTest {
-  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final CuckooFilter filter = new CuckooFilter();
 

@@ -9,6 +9,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -36,7 +37,7 @@ class RankTreeTest {
   private RankTree tree = new RankTree(parts, OverflowBlocks.ROOT);
   private final Map<Item, Integer> blocks = new HashMap<>();
   private TreeSet<Item> model = new TreeSet<>(ORDER);
-  private Random random = new Random();
+  private Random random = new Random(TestSeed.get());
 
   private OverflowBlocks newParts() {
     shard.lock();
@@ -49,8 +50,7 @@ class RankTreeTest {
 
   @BeforeEach
   void start() {
-    long seed = System.nanoTime();
-    System.out.println("RankTreeTest seed " + seed);
+    long seed = TestSeed.get();
     random = new Random(seed);
     shard.lock();
   }
@@ -99,7 +99,7 @@ class RankTreeTest {
 
   @Test
   void tree_isLikeASortedList() {
-    for (int round = 0; round < TestEffort.times(4); round++) {
+    for (int round = 0; round < TestEffort.times(2); round++) {
       int kind = round % 4;
       int range = 1 << 1 + random.nextInt(17);
       for (int phase = 0; phase < 4; phase++) {

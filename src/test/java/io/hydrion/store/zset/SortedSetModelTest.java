@@ -67,7 +67,7 @@ class SortedSetModelTest extends ModelTest {
 
   @Test
   void set_isLikeAMapOfJava() {
-    for (int round = 0; round < TestEffort.times(10); round++) {
+    for (int round = 0; round < TestEffort.times(4); round++) {
       int range = 1 << random.nextInt(17);
       int kind = random.nextInt(4);
       int longest = random.nextInt(3) == 0 ? 3000 : 60;

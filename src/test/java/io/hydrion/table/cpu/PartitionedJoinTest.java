@@ -11,6 +11,7 @@ import io.hydrion.table.plan.AggregateCall;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.table.plan.PlanTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.time.Clock;
 import java.util.List;
 import java.util.concurrent.ForkJoinPool;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
 /**
  * A large join on sparse keys, which is partitioned, gives what the same join on dense keys gives.
  */
+@Integration
 class PartitionedJoinTest {
   private static final int ROWS = 2_200_000;
   private static final long SPREAD = 4_294_967_311L;

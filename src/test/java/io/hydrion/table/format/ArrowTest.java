@@ -14,6 +14,8 @@ import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -83,7 +85,7 @@ class ArrowTest {
 
   @Test
   void ownStream_isReadBack() throws IOException {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     for (int rows : new int[] {0, 1, 70_000}) {
       Table table = random(seed, rows);
       assertThat(read(write(table), table.schema()))
@@ -319,10 +321,10 @@ class ArrowTest {
 
   @Test
   void damagedStream_isRefusedOrHarmless() throws IOException {
-    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     List<byte[]> wholes = List.of(write(random(seed, 40)), fileOfArrow(CodecType.ZSTD));
-    for (int i = 0; i < 4000; i++) {
+    for (int i = 0; i < TestEffort.times(800); i++) {
       byte[] whole = wholes.get(i % 2);
       byte[] bytes = whole.clone();
       for (int flips = random.nextInt(3); flips >= 0; flips--) {

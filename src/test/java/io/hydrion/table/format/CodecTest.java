@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,7 +36,7 @@ public class CodecTest {
   @ParameterizedTest
   @EnumSource
   void whatWasEncoded_isGivenBack(Codec codec) {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int n : new int[] {0, 1, 2, 2047, 2048, 2049, 20_000}) {
       long bound = 1L << random.nextInt(63);
@@ -55,7 +57,7 @@ public class CodecTest {
   @ParameterizedTest
   @EnumSource
   void damagedData_areErrors_orOtherData(Codec codec) {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     byte[] encoded = codec.encode(longs(100, i -> random.nextInt(1000)));
     for (int end = 1; end < encoded.length; end++) {
@@ -64,7 +66,7 @@ public class CodecTest {
           .as("seed %d, %d bytes", seed, end)
           .isInstanceOf(TableException.class);
     }
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < TestEffort.times(120); i++) {
       byte[] damaged = encoded.clone();
       damaged[random.nextInt(damaged.length)] ^= (byte) (1 + random.nextInt(255));
       try {

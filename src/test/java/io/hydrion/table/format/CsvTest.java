@@ -13,6 +13,7 @@ import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -168,7 +169,7 @@ class CsvTest {
 
   @Test
   void written_isReadBack() throws IOException {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Schema.Builder schema = Schema.builder();
     for (Type type : RandomTables.TYPES) {
       schema.nullable("c" + type.kind(), type);

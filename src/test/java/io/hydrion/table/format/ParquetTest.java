@@ -9,6 +9,7 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
+import io.hydrion.testing.Integration;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -121,6 +122,7 @@ class ParquetTest {
   /** A length of 2^31 - 1, or of half that, as a varint and as a plain integer. */
   @ParameterizedTest
   @ValueSource(strings = {"\376\377\377\377\17", "\377\377\377\377\7", "\377\377\377\177", "\377"})
+  @Integration
   void lyingLength_neverAllocates(String lie) throws Exception {
     for (String options : List.of("uncompressed, PARQUET_VERSION V2", "snappy")) {
       byte[] whole = write(ALL_TYPES + " FROM range(5) t(i)", "COMPRESSION " + options);

@@ -12,6 +12,7 @@ import io.hydrion.table.TableTest;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
+import io.hydrion.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -46,7 +47,7 @@ class TableCodecTest {
 
   @Test
   void table_comesBackAsItWas() throws IOException {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     for (int rows : new int[] {0, 1, 3000, RowGroup.ROWS + 5}) {
       Table table = random(new Random(seed), rows);
       Table copy = read(write(table));
@@ -59,7 +60,7 @@ class TableCodecTest {
   /** RESTORE takes any bytes with a matching checksum, so the reader itself must notice. */
   @Test
   void damagedBytes_areRefusedOrHarmless() throws IOException {
-    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     byte[] whole = write(random(random, 300));
     int read = 0;

@@ -2,7 +2,8 @@ package io.hydrion.table.gpu;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.Program;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -40,15 +41,12 @@ final class CudaDriver {
     Path folder = Path.of("target/gpu").toAbsolutePath(); // of ./hydrion build gpu
     if (isEmulated()) {
       assumeTrue(
-          OS.LINUX.isCurrentOs() && System.getProperty("os.arch").equals("amd64") && hasCompiler(),
-          "the emulator needs g++ on Linux for x86-64");
+          OS.LINUX.isCurrentOs() && System.getProperty("os.arch").equals("amd64"),
+          "the emulator needs Linux for x86-64");
       Path emulator = build();
       System.load(emulator.toString());
       folder = emulator.getParent();
-      long seed =
-          Long.getLong("hydrion.gpu.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
-      System.out.println("CudaDriver seed " + seed);
-      setSeed(seed);
+      setSeed(TestSeed.get());
     }
     System.setProperty("org.bytedeco.javacpp.platform.preloadpath", folder.toString());
     System.setProperty(Driver.FOLDER, folder.toString());
@@ -110,14 +108,6 @@ final class CudaDriver {
     return Linker.nativeLinker().downcallHandle(address, type);
   }
 
-  private static boolean hasCompiler() {
-    try {
-      return run("g++", "--version").isEmpty();
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
   /** Builds the emulator, and beside it what gpu/build would. */
   private static Path build() {
     try {
@@ -133,7 +123,7 @@ final class CudaDriver {
       String failure = run(SOURCES.resolve("stub").toString(), folder.toString());
       failure +=
           run(
-              "g++",
+              Program.GXX.path().toString(),
               "-std=c++17",
               "-O2",
               "-fPIC",

@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import io.hydrion.table.format.CodecTest;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ class GpuCodecTest {
   private static Hydrion server;
   private static HydrionClient client;
 
-  private final long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
   @BeforeAll

@@ -38,6 +38,7 @@ import io.hydrion.table.plan.PlanTest;
 import io.hydrion.table.plan.SortKey;
 import io.hydrion.table.sql.Sql;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** What kernels compute is what the interpreter computes. */
 @Tag("gpu")
 class GpuEngineTest {
-  private static final int RUNS = TestEffort.times(6);
+  private final int runCount = TestEffort.times(6);
   private static final int PLANS = 25;
 
   private static GpuEngine engine;
@@ -537,14 +538,13 @@ class GpuEngineTest {
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
     // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
-    long first =
-        Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
+    long first = TestSeed.get();
     int compared = 0;
     Map<String, Integer> refused = new HashMap<>();
-    for (int run = 0; run < RUNS; run++) {
+    for (int run = 0; run < runCount; run++) {
       compared += run(first + run, refused);
     }
-    assertThat(compared).as("%s", refused).isGreaterThan(RUNS * PLANS / 5);
+    assertThat(compared).as("%s", refused).isGreaterThan(runCount * PLANS / 5);
   }
 
   private static int run(long seed, Map<String, Integer> refused) {

@@ -8,12 +8,14 @@ import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.OS;
 
+@Integration
 class MissingDriverTest {
   private static final String WHY = "no GPU: NVIDIA's driver (libcuda.so.1) is not installed";
   private static final String COUNT = " 1 t GROUPBY 0 REDUCE COUNT *";

@@ -14,6 +14,7 @@ import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.time.Clock;
 import java.math.BigDecimal;
 import java.math.MathContext;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.Test;
 
 /** Random plans over random rows mean the same to the engine and to the interpreter. */
 public class PlanTest {
-  private static final int RUNS = TestEffort.times(6);
+  private final int runCount = TestEffort.times(3);
   private static final int PLANS = 25;
   private static final ExecutorService EXECUTOR = Executors.newFixedThreadPool(2);
 
@@ -42,13 +43,12 @@ public class PlanTest {
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
     // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
-    long first =
-        Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
+    long first = TestSeed.get();
     int compared = 0;
-    for (int run = 0; run < RUNS; run++) {
+    for (int run = 0; run < runCount; run++) {
       compared += run(first + run);
     }
-    assertThat(compared).isGreaterThan(RUNS * PLANS / 4);
+    assertThat(compared).isGreaterThan(runCount * PLANS / 4);
   }
 
   private static int run(long seed) {

@@ -9,6 +9,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -185,7 +186,7 @@ class TableChangesTest extends CommandTest {
 
   @Test
   void randomChanges_areThoseOfAList() throws IOException {
-    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    long seed = TestSeed.get();
     Model model = new Model(new Random(seed));
     for (int step = 0; step < TestEffort.times(60); step++) {
       try {
@@ -221,8 +222,7 @@ class TableChangesTest extends CommandTest {
 
   @Test
   void replica_hasTheSameTables_alsoAfterARestart() throws IOException {
-    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
-    System.out.println("TableChangesTest seed " + seed);
+    long seed = TestSeed.get();
     Path own = Files.createDirectory(directory.resolve("replica"));
     Config config = KeptServers.config(own, "appendonly", "yes");
     Model model = new Model(new Random(seed));

@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.table.format.LegacyTables;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -68,6 +69,7 @@ class TableValueTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"log-format aof", "log-format wal", "aof-use-rdb-preamble no"})
+  @Integration
   void changesAfterARewrite_referToTheSameRows(String format) {
     Object digest;
     try (Hydrion server = start("appendonly yes", format)) {

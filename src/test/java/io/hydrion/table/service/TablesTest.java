@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -233,7 +234,7 @@ class TablesTest extends CommandTest {
 
   @Test
   void groups_areThoseOfPlainJava() {
-    long seed = System.nanoTime();
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     run("TABLE.CREATE", "t", "SCHEMA", "2", "k", "I32", "v", "I64", "NULL");
     Map<Long, List<Long>> model = new TreeMap<>();

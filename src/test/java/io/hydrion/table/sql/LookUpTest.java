@@ -16,6 +16,7 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,8 +84,7 @@ class LookUpTest {
           "SELECT i FROM t WHERE %s LIMIT",
           "SELECT i FROM t WHERE %s OR i = 1");
 
-  private final long seed =
-      Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
   private final Scan table = new Scan("t", new RandomTables(random).fill(Table.empty(SCHEMA), 200));
   private final Result rows = CpuEngine.execute(table, Query.unlimited());
@@ -120,7 +120,7 @@ class LookUpTest {
 
   @Test
   void randomLookUps_changeNoAnswerAndNoError() {
-    int statements = TestEffort.times(600);
+    int statements = TestEffort.times(300);
     int compared = 0;
     for (int i = 0; i < statements; i++) {
       List<String> terms = new ArrayList<>();

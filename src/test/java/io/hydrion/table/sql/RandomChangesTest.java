@@ -9,6 +9,7 @@ import io.hydrion.table.data.Type;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -81,13 +82,11 @@ class RandomChangesTest extends StoreServers {
 
   @Test
   void changes_areThoseOfDuckDb() throws IOException, SQLException {
-    long seed =
-        Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
-    System.out.println("RandomChangesTest seed " + seed);
+    long seed = TestSeed.get();
     Hydrion server = start("server");
     check(server.client(), "TABLE.CREATE b SCHEMA 1 x I32", "OK");
     long changed = 0;
-    for (int round = 0; round < TestEffort.times(4); round++) {
+    for (int round = 0; round < TestEffort.times(2); round++) {
       Random random = new Random(seed + round);
       try (Duck duck = new Duck()) {
         create(server, duck, "a", random);

@@ -8,6 +8,7 @@ import io.hydrion.table.Table;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.sql.SQLException;
@@ -190,7 +191,7 @@ class RandomDialectTest {
   private static final int QUERIES = 60;
 
   private final Map<String, List<String>> rules = new HashMap<>();
-  private final Random random = new Random();
+  private final Random random = new Random(TestSeed.get());
 
   RandomDialectTest() {
     for (String line : GRAMMAR.lines().filter(line -> !line.isEmpty()).toList()) {
@@ -205,9 +206,7 @@ class RandomDialectTest {
   @ValueSource(
       strings = {"operators", "subqueries", "derived", "grouped", "nested", "names", "clauses"})
   void queries_haveTheAnswersOfDuckDbOrNone(String rule) throws IOException, SQLException {
-    long seed =
-        Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
-    System.out.println("RandomDialectTest seed " + seed);
+    long seed = TestSeed.get();
     List<String> words =
         SqlParser.create("").getMetadata().getTokens().stream()
             .filter(word -> word.matches("(?!CURRENT_|LOCALTIME)[A-Z_]+"))

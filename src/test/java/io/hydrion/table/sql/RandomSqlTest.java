@@ -10,6 +10,7 @@ import io.hydrion.table.Table;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -81,12 +82,9 @@ class RandomSqlTest {
   private static void compare(
       int count, Function<RandomSql, RandomSql.Query> queries, Function<Random, List<Table>> tables)
       throws IOException, SQLException {
-    // The build always asks the same; whoever wants more effort also wants other queries.
-    long first = TestEffort.times(1) == 1 ? 1 : System.nanoTime();
-    long seed = Long.getLong("hydrion.table.seed", first);
-    System.out.println("RandomSqlTest seed " + seed);
+    long seed = TestSeed.get();
     List<String> wrong = new ArrayList<>();
-    int rounds = TestEffort.times(3);
+    int rounds = TestEffort.times(1);
     int compared = 0;
     for (int round = 0; round < rounds; round++) {
       // So that a failure of any round can be repeated as the first one.

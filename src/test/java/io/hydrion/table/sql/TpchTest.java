@@ -2,6 +2,7 @@ package io.hydrion.table.sql;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.List;
@@ -11,6 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The queries of TPC-H, whose answers DuckDB gives on the same rows. */
+@Integration
 class TpchTest {
   private static final double SCALE = Double.parseDouble(System.getProperty("tpch.scale", "0.01"));
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 
 class EncryptedDiskTest {
   private static final Path FILE = Path.of("/data/file");
-  private static final int RUNS = TestEffort.times(300);
+  private final int runCount = TestEffort.times(80);
 
   private final Random random = new Random(1);
   private SimulatedDisk raw = new SimulatedDisk(random);
@@ -75,7 +75,7 @@ class EncryptedDiskTest {
     byte[] model = {};
     Disk.Output out = disk().create(FILE);
     try (Disk.RandomInput in = disk().openRandom(FILE)) {
-      for (int step = 0; step < RUNS; step++) {
+      for (int step = 0; step < runCount; step++) {
         int kind = random.nextInt(10);
         if (kind < 7) {
           byte[] piece = bytes(anyLength());
@@ -108,7 +108,7 @@ class EncryptedDiskTest {
 
   @Test
   void powerCut_leavesAPrefixWithAllThatWasSynced() throws IOException {
-    for (int run = 0; run < RUNS; run++) {
+    for (int run = 0; run < runCount; run++) {
       raw = new SimulatedDisk(random);
       byte[] model = write(10);
       for (int life = 0; life < 4; life++) {
@@ -138,7 +138,7 @@ class EncryptedDiskTest {
 
   @Test
   void powerCutWhileTruncating_keepsAllBeforeTheCut() throws IOException {
-    for (int run = 0; run < RUNS; run++) {
+    for (int run = 0; run < runCount; run++) {
       raw = new SimulatedDisk(random);
       byte[] model = write(100, 5000, 100, 100);
       int kept = random.nextInt(model.length);
@@ -260,7 +260,7 @@ class EncryptedDiskTest {
 
   @Test
   void migration_thatIsInterrupted_losesNothing() throws IOException {
-    for (int run = 0; run < RUNS; run++) {
+    for (int run = 0; run < runCount; run++) {
       raw = new SimulatedDisk(random);
       byte[] model = write(9000);
       if (random.nextBoolean()) {

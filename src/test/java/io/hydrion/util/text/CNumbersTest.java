@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.text.CNumbers.Scanned;
 import java.util.List;
 import java.util.OptionalLong;
@@ -32,8 +33,7 @@ class CNumbersTest {
 
   @Test
   void formatMemory_anyAmount_parsesBack() {
-    long seed = System.nanoTime();
-    System.out.println("formatMemory_anyAmount_parsesBack seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 10_000; i++) {
       long bytes = (random.nextLong() >>> random.nextInt(1, 63)) & (-1L << random.nextInt(20));
@@ -43,8 +43,7 @@ class CNumbersTest {
 
   @Test
   void parseLong_onlyTheFormThatIsPrinted_isTaken() {
-    long seed = System.nanoTime();
-    System.out.println("parseLong_onlyTheFormThatIsPrinted_isTaken seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 10_000; i++) {
       long value = random.nextLong() >> random.nextInt(64);

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -17,8 +18,7 @@ class ConfigTextTest {
 
   @Test
   void decode_anyBytes_encodeGivesThemBack() {
-    long seed = System.nanoTime();
-    System.out.println("decode_anyBytes_encodeGivesThemBack seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 10_000; i++) {
       byte[] bytes = new byte[random.nextInt(20)];

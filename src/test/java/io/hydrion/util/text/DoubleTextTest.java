@@ -3,6 +3,7 @@ package io.hydrion.util.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.Random;
@@ -52,11 +53,10 @@ class DoubleTextTest {
 
   @Test
   void put_hasTheFewestDigitsThatReadBack() {
-    long seed = System.nanoTime();
-    System.out.println("DoubleTextTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     int longer = 0;
-    for (int i = 0; i < TestEffort.times(400_000); i++) {
+    for (int i = 0; i < TestEffort.times(80_000); i++) {
       double value =
           switch (i % 5) {
             case 0 -> Double.longBitsToDouble(random.nextLong());

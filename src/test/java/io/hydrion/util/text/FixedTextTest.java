@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.SplittableRandom;
@@ -9,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Against exact decimals. */
 class FixedTextTest {
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
   private final byte[] text = new byte[FixedText.LENGTH_MAX];
 

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -65,8 +66,7 @@ class GlobTest {
 
   @Test
   void matches_randomPatterns_agreesWithTheNaiveMatcher() {
-    long seed = System.nanoTime();
-    System.out.println("GlobTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     int matched = 0;
     for (int i = 0; i < 500_000; i++) {

@@ -2,6 +2,7 @@ package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -34,8 +35,7 @@ class QuotedWordsTest {
 
   @Test
   void quote_anyBytes_splitGivesThemBack() {
-    long seed = System.nanoTime();
-    System.out.println("quote_anyBytes_splitGivesThemBack seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     for (int i = 0; i < 2_000; i++) {
       List<String> words = new ArrayList<>();

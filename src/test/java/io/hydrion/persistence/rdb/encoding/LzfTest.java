@@ -3,6 +3,7 @@ package io.hydrion.persistence.rdb.encoding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -10,8 +11,7 @@ import org.junit.jupiter.api.Test;
 class LzfTest {
   @Test
   void compressed_expandsToTheSame() {
-    long seed = System.nanoTime();
-    System.out.println("LzfTest seed " + seed);
+    long seed = TestSeed.get();
     Random random = new Random(seed);
     LzfCompressor compressor = new LzfCompressor();
     for (int round = 0; round < 3000; round++) {

@@ -3,11 +3,13 @@ package io.hydrion.server.http.routes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Random;
@@ -21,7 +23,7 @@ class JsonCodecTest {
     "漢", "😀", "\ufffd", "]", "{", ","
   };
 
-  private final long seed = System.nanoTime();
+  private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
 
   private String text() {
@@ -54,9 +56,7 @@ class JsonCodecTest {
       String json =
           random.nextBoolean()
               ? commands.toPrettyString()
-              : JSON.writer()
-                  .with(com.fasterxml.jackson.core.JsonGenerator.Feature.ESCAPE_NON_ASCII)
-                  .writeValueAsString(commands);
+              : JSON.writer().with(JsonWriteFeature.ESCAPE_NON_ASCII).writeValueAsString(commands);
       OutputBuffer read = new OutputBuffer(16);
       assertThat(JsonCommandParser.commands(new OutputBuffer(0).add(Bytes.utf8(json)), read, false))
           .isEqualTo(commands.size());

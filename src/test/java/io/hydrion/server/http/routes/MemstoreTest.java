@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -114,7 +115,7 @@ class MemstoreTest {
       int client = i;
       clients.add(
           () -> {
-            long seed = System.nanoTime();
+            long seed = TestSeed.get() + client;
             Random random = new Random(seed);
             for (int n = 0; n < 150; n++) {
               String value = client + "-" + n;

@@ -1,0 +1,138 @@
+#!/usr/bin/env bash
+# What .ci/run and .ci/nightly share. A step is a function. It runs in a shell of its own, ends at its first
+# error, and what it prints is shown only then.
+set -euo pipefail
+
+script=$(readlink -f "$0")
+root=$(cd "$(dirname "$script")/.." && pwd -P)
+cd "$root"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+logs=$root/target/ci
+java_home=$(./hydrion java-home)
+
+# The script's first comment is its help, and names its steps in their order.
+usage() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script" >&2 && exit 2; }
+mapfile -t all_steps < <(sed -n 's/^#   \([a-z][a-z-]*\)  .*/\1/p' "$script")
+
+# Adds to the numbers of passed, failed and skipped tests.
+count() { printf '%s %d %d %d\n' "$step" "$@" >>"$work/counts"; }
+ok() { count 1 0 0 && printf 'ok: %s\n' "$*"; }
+skip() { count 0 0 1 && printf 'skipped: %s\n' "$*"; }
+fail() { printf 'not ok: %s\n' "$*" && exit 1; }
+
+# Runs a command unless a step before has done so with success.
+once() {
+  local mark
+  mark=$work/once-$(cksum <<<"$*" | tr ' ' -)
+  [ ! -f "$mark" ] || return 0
+  "$@"
+  touch "$mark"
+}
+
+install_programs() {
+  local missing=() package as_root=()
+  for package in redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables \
+    iproute2 procps python3 chromium chromium-driver curl prometheus; do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
+  done
+  if [ ${#missing[@]} -gt 0 ]; then
+    [ "$(id -u)" -eq 0 ] || as_root=(sudo)
+    "${as_root[@]}" apt-get update -qq
+    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+  fi
+  # Debian starts the services that it has just installed. Only their programs are wanted.
+  for package in redis-server prometheus; do
+    [[ " ${missing[*]} " != *" $package "* ]] || "${as_root[@]}" service "$package" stop || true
+  done
+  src/test/compat/reference # what the tests compare with
+}
+
+maven() { JAVA_HOME=$java_home MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow -XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -B -ntp "$@"; }
+
+# Runs a command that runs Surefire, and counts its tests.
+counting_tests() {
+  local status=0 tests failures errors skipped
+  "$@" 2>&1 | tee "$work/$step.out" || status=$?
+  while read -r tests failures errors skipped; do
+    count $((tests - failures - errors - skipped)) $((failures + errors)) "$skipped"
+  done < <(grep -aE 'Tests run: .* Skipped: [0-9]+$' "$work/$step.out" | tr -c '0-9\n' ' ')
+  return "$status"
+}
+
+# Runs the JUnit tests that a tag expression selects, with more options for Maven.
+junit() {
+  once maven test-compile
+  # A background job ignores SIGINT, and so would the servers that the tests start.
+  counting_tests env --default-signal JAVA_HOME="$java_home" mvn -B -ntp surefire:test -Dgroups="$1" "${@:2}"
+}
+
+# Runs Redis's own suite with the options of redis-tcl.
+redis_tcl() {
+  local status=0 passed failed skipped
+  ./hydrion build
+  src/test/compat/redis-tcl "$@" | tee "$work/$step.out" || status=$?
+  read -r passed failed skipped < <(grep -a '^tcl: ' "$work/$step.out" | tr -c '0-9\n' ' ')
+  count "$passed" "$failed" "$skipped"
+  return "$status"
+}
+
+# Runs a cluster under faults, with the options of benchmarks/cluster.
+cluster_history() {
+  if ip link add hydrion-check type bridge; then
+    ip link del hydrion-check
+    ./hydrion build cluster
+    HYDRION_CMD="$root/hydrion server --dev" benchmarks/cluster --logs "$logs/$step" "$@"
+    ok "a cluster under faults: $*"
+  else
+    skip 'a cluster under faults: no network namespaces here'
+  fi
+}
+
+# Prints the counts of a step, or of all.
+totals() {
+  awk -v step="${1:-}" 'step == "" || $1 == step { p += $2; f += $3; s += $4 }
+    END { printf "%d passed, %d failed, %d skipped\n", p, f, s }' "$work/counts"
+}
+
+has_no_failure() { [[ $(totals "${1:-}") == *' 0 failed'* ]]; }
+
+run_step() {
+  local step=$1 began=$SECONDS status verdict=ok
+  set +e
+  (
+    set -e
+    # The README's command must work before anything is installed.
+    [ "$step" = verify ] || once install_programs
+    "$step"
+  ) </dev/null >"$logs/$step.log" 2>&1
+  status=$?
+  set -e
+  if [ "$status" -ne 0 ]; then
+    verdict=FAILED
+    ! has_no_failure "$step" || count 0 1 0
+    printf '\n== the end of target/ci/%s.log\n%s\n\n' "$step" "$(tail -n 400 "$logs/$step.log")"
+  fi
+  printf '%-6s %-12s %5d s   %s\n' "$verdict" "$step" "$((SECONDS - began))" "$(totals "$step")"
+}
+
+# Runs the steps that are named, or all, up to the first that fails, unless $keep_going is set.
+# Those in $background share the cores with the steps after them.
+run_steps() {
+  local step steps=("$@")
+  [ $# -gt 0 ] || steps=("${all_steps[@]}")
+  for step in "${steps[@]}"; do [[ " ${all_steps[*]} " == *" $step "* ]] || usage; done
+  mkdir -p "$logs"
+  touch "$work/counts"
+  for step in "${steps[@]}"; do
+    if [ $# -eq 0 ] && [[ " ${background:-} " == *" $step "* ]]; then
+      (renice -n 19 -p "$BASHPID" >/dev/null && run_step "$step") &
+    else
+      run_step "$step"
+    fi
+    [ -n "${keep_going:-}" ] || has_no_failure || break
+  done
+  wait
+  printf '\n%d minutes\n%s\n' "$(((SECONDS + 30) / 60))" "$(totals)"
+  has_no_failure
+}

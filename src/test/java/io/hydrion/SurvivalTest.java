@@ -1,0 +1,259 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.RawHttp2;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.tls.TestAuthority;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * One short case for each known way to end the process by filling its heap. The only assertion is
+ * that the server still answers. The nightly load tests check how well it copes.
+ */
+@Integration
+class SurvivalTest extends HostilePeersFixture {
+  private static final String LOGIN = "AUTH secret\r\n";
+
+  /** Half of a heap of 128 MB has keys, so that an attack needs little to fill the rest. */
+  private void startHalfFull() throws IOException {
+    start(128);
+    fill(60);
+  }
+
+  private static String resp(String... words) {
+    RespWriter command = new RespWriter();
+    command.array(words.length);
+    List.of(words).forEach(command::bulk);
+    return Bytes.string(command.toBytes());
+  }
+
+  private static String repeat(int times, IntFunction<String> text) {
+    return IntStream.range(0, times).mapToObj(text).collect(Collectors.joining());
+  }
+
+  private static String split(String words) {
+    return resp(words.split(" "));
+  }
+
+  private static String script(String text) {
+    return resp("EVAL", text, "0");
+  }
+
+  /** So many commands, each made when it is sent. */
+  private static Attack each(int times, IntFunction<String> command) {
+    return socket -> {
+      for (int i = 0; i < times; i++) {
+        send(command.apply(i)).run(socket);
+      }
+    };
+  }
+
+  private static Named<Attack> once(String name, String commands) {
+    return Named.of(name, send(commands));
+  }
+
+  private static Stream<Named<Attack>> commands() {
+    String longText = "x".repeat(MB);
+    String endless = " for i = 1, 1e9 do ";
+    return Stream.of(
+        once(
+            "a script that keeps all",
+            script("local t = {}" + endless + "t[i] = ('x'):rep(1e3) .. i end")),
+        once(
+            "a script whose changes outgrow the log",
+            script("local v = ('x'):rep(1e3)" + endless + "redis.call('set', 'k', v) end")),
+        once(
+            "a script that publishes without end",
+            script("local m = ('x'):rep(1e5)" + endless + "redis.call('publish', 'c', m) end")),
+        once(
+            "a long reply to a script",
+            resp("SADD", "s", "x".repeat(1000))
+                + script("return #redis.call('srandmember', 's', -400000)")),
+        once(
+            "a frame that inflates",
+            resp("CODEC.DECODE", "ZSTD", "(\265/\375\0X" + "\2\0\20x".repeat(3199) + "\3\0\20x")),
+        once(
+            "a sort by long weights",
+            split("RPUSH l" + " 1".repeat(1000))
+                + resp("SET", "w1", longText)
+                + split("SORT l BY w* ALPHA")),
+        once(
+            "a filter that grows",
+            split("BF.RESERVE f 0.01 1000 EXPANSION 32768")
+                + split("BF.MADD f" + repeat(1500, i -> " " + i))),
+        once(
+            "a path with a million matches",
+            split("JSON.SET j $ [" + "1,".repeat(1_000_000) + "1]") + split("JSON.SET j $[*] [7]")),
+        once(
+            "a table that decodes to more than the heap",
+            split("TABLE.CREATE t SCHEMA 1 id I64")
+                + split("TABLE.LOAD t FORMAT CSV id" + "\n1".repeat(2000))
+                + split("TABLE.ALTER t ADD s TEXT DEFAULT " + "x".repeat(200_000))
+                + split("TABLE.OPTIMIZE t")),
+        once(
+            "a large result in Arrow's format",
+            split("TABLE.CREATE t SCHEMA 1 a TEXT")
+                + split("TABLE.INSERT t ROWS 2500" + " a".repeat(2499) + " " + "x".repeat(20_000))
+                + resp("TABLE.SQL", "1", "t", "SELECT x.a FROM t x, t y", "FORMAT", "ARROW")),
+        once(
+            "pending entries with a long consumer's name",
+            script("for i = 1, 3000 do redis.call('xadd', 's', '*', 'a', 1) end")
+                + split("XGROUP CREATE s g 0")
+                + split("XREADGROUP GROUP g " + "c".repeat(200_000) + " STREAMS s >")),
+        Named.of("a string that outgrows the heap", each(100, _ -> resp("APPEND", "a", longText))),
+        Named.of(
+            "a very long name",
+            each(2, i -> resp("CONFIG", i == 0 ? "GET" : "SET", longText.repeat(20), "1"))),
+        Named.of(
+            "many long names",
+            each(1, _ -> split("DEL" + repeat(48, i -> " " + i + "n".repeat(530_000))))),
+        Named.of(
+            "half a million tiny names",
+            each(1, _ -> split("WATCH" + repeat(500_000, i -> " " + i)))),
+        Named.of("long names that a client keeps", each(80, i -> resp("WATCH", i + longText))),
+        Named.of(
+            "long client names in the slow log",
+            each(80, i -> resp("CLIENT", "SETNAME", i + longText))),
+        Named.of(
+            "large scripts",
+            each(80, i -> resp("SCRIPT", "LOAD", "return " + i + " --" + longText))),
+        Named.of(
+            "long keys in the log of denials",
+            each(
+                80,
+                i ->
+                    i == 0
+                        ? "ACL SETUSER nobody +get\r\nAUTH nobody x\r\n"
+                        : resp("GET", i + longText))),
+        Named.of(
+            "millions of empty arguments",
+            each(2, i -> i == 0 ? "*5000000\r\n" : "$0\r\n\r\n".repeat(5_000_000))),
+        // Last, because they stay.
+        Named.of(
+            "large users",
+            each(800, i -> resp("ACL", "SETUSER", "u" + i, "~" + "x".repeat(100_000)))));
+  }
+
+  @TestFactory
+  Stream<DynamicTest> commandsOfOneClient() throws IOException {
+    String options =
+        "--appendonly yes --appendfsync no --busy-reply-threshold 0 --notify-keyspace-events KEA"
+            + " --slowlog-log-slower-than 0 --slowlog-max-len 1000";
+    start(128, options.split(" "));
+    return DynamicTest.stream(commands(), this::survive);
+  }
+
+  private void survive(Attack commands) throws IOException {
+    fill(60);
+    attack(
+        port,
+        1,
+        socket -> {
+          send(LOGIN).run(socket);
+          commands.run(socket);
+          send("QUIT\r\n").run(socket);
+          socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+        });
+    assertThat(client.ping()).isEqualTo("PONG");
+    List.of("FLUSHALL", "SCRIPT FLUSH", "SLOWLOG RESET", "ACL LOG RESET").forEach(this::command);
+  }
+
+  @Test
+  void oneClient_listedOverAndOver() throws IOException {
+    startHalfFull();
+    String ids = (" " + client.clientId()).repeat(500_000);
+    attack(port, 1, send(LOGIN + split("CLIENT LIST ID" + ids) + "QUIT\r\n"));
+    awaitResponses();
+  }
+
+  @Test
+  void requestsThatNeverEnd() throws IOException {
+    startHalfFull();
+    attack(httpPort, 500, send("GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(5000)));
+    attack(httpPort, 1200, send("GET /" + "x".repeat(65_000)));
+    attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
+  }
+
+  @Test
+  void tlsHandshakesThatNeverEnd() throws Exception {
+    int tlsPort = RealRedis.freePort();
+    List<String> options = new ArrayList<>(words("--http-tls no --auth-timeout 0"));
+    new TestAuthority(directory)
+        .directives(tlsPort)
+        .forEach((name, value) -> options.addAll(List.of("--" + name, value)));
+    start(64, options.toArray(String[]::new));
+    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a record of 16 KB
+  }
+
+  @Test
+  void smallResponsesThatAreNotRead() throws IOException {
+    startHalfFull();
+    attack(httpPort, 75, send(("GET /openapi.json" + HEAD + "\r\n").repeat(3000)));
+    attack(httpPort, 50, socket -> request100(socket, "/openapi.json"));
+    attack(httpPort, 40, reflectionCalls());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"resp EVENT.READ e", "http1 /streams/e?count=1", "grpc ReadStream"})
+  void largeResponsesThatAreNotRead(String request) throws IOException {
+    startHalfFull();
+    command("EVENT.APPEND e", new byte[2 * MB]);
+    askWithoutReading(request, 40);
+  }
+
+  @Test
+  void largeWritesAtOnce() throws IOException {
+    startHalfFull();
+    String text = "x".repeat(5 * MB);
+    attack(port, 15, send(LOGIN + resp("EVENT.APPEND", "e", text) + "QUIT\r\n"));
+    String body = "{\"data\":\"" + text + "\"}";
+    String head = HEAD + PASSWORD + "Connection: close\r\nContent-Length: " + body.length();
+    attack(httpPort, 8, send("POST /streams/e" + head + "\r\n\r\n" + body));
+    awaitResponses();
+  }
+
+  @Test
+  void grpcMessagesThatNeverEnd_orInflate() throws IOException {
+    startHalfFull();
+    byte[] incomplete = message(false, 16 * MB, new byte[16 * MB - 1]);
+    attack(
+        httpPort,
+        6,
+        socket -> {
+          RawHttp2 http2 = new RawHttp2(socket, MB);
+          http2.sync();
+          http2.data(call(http2, "/eventstore.EventStore/Append", "identity"), incomplete, MB);
+          http2.sync();
+        });
+    attack(httpPort, 1, calls("AppendMany", 5, compressedField(15, 16 * MB)));
+  }
+
+  @Test
+  void bodiesInPiecesOfOneByte() throws IOException {
+    startHalfFull();
+    attack(httpPort, 3, framesOfOneByte());
+    String head = "PUT /cache/a" + HEAD + PASSWORD + "Transfer-Encoding: chunked\r\n\r\n";
+    beginWrites(true, 50, MB, 240_000);
+    attack(
+        httpPort,
+        50,
+        send(head + "8000\r\n" + "x".repeat(0x8000) + "\r\n" + "1\r\nx\r\n".repeat(40_000)));
+  }
+}
