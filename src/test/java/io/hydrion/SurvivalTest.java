@@ -117,7 +117,9 @@ class SurvivalTest extends HostilePeersFixture {
             script("for i = 1, 3000 do redis.call('xadd', 's', '*', 'a', 1) end")
                 + split("XGROUP CREATE s g 0")
                 + split("XREADGROUP GROUP g " + "c".repeat(200_000) + " STREAMS s >")),
-        Named.of("a string that outgrows the heap", each(100, _ -> resp("APPEND", "a", longText))),
+        Named.of(
+            "a string that outgrows the heap",
+            each(12, i -> resp("SETRANGE", "a", "" + i * 10 * MB, "x"))),
         Named.of(
             "a very long name",
             each(2, i -> resp("CONFIG", i == 0 ? "GET" : "SET", longText.repeat(20), "1"))),

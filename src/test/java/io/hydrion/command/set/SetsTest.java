@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class SetsTest extends CommandTest {
-  private static final int LARGE = 30_000;
+  private static final int LARGE = 100_000;
   private static final int COUNT_MAX = 10_000;
   private static final Pattern IN_USE = Pattern.compile("arenas: in use (\\d+), tables (\\d+)");
 
@@ -137,7 +137,7 @@ class SetsTest extends CommandTest {
   @Test
   void largeSets_goThroughAllCommands_andAllMemoryComesBack() {
     long before = bytesInUse();
-    List<String> members = numbered("member:", LARGE);
+    List<String> members = numbered("member:", TestEffort.times(30_000));
     for (boolean linked : new boolean[] {true, false}) {
       List<String> some = linked ? members : members.subList(0, 5);
       Object digest = null;

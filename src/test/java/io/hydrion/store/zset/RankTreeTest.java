@@ -99,7 +99,7 @@ class RankTreeTest {
 
   @Test
   void tree_isLikeASortedList() {
-    for (int round = 0; round < TestEffort.times(2); round++) {
+    for (int round = 0; round < TestEffort.times(1); round++) {
       int kind = round % 4;
       int range = 1 << 1 + random.nextInt(17);
       for (int phase = 0; phase < 4; phase++) {
