@@ -53,7 +53,7 @@ maven() { JAVA_HOME=$java_home MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow
 # Runs a command that runs Surefire, and counts its tests.
 counting_tests() {
   local status=0 tests failures errors skipped
-  "$@" 2>&1 | tee "$work/$step.out" || status=$?
+  "$@" 2>&1 | sed -u 's/\x1b\[[0-9;]*m//g' | tee "$work/$step.out" || status=$? # without colours
   while read -r tests failures errors skipped; do
     count $((tests - failures - errors - skipped)) $((failures + errors)) "$skipped"
   done < <(grep -aE 'Tests run: .* Skipped: [0-9]+$' "$work/$step.out" | tr -c '0-9\n' ' ')

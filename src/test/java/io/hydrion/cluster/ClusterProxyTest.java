@@ -78,6 +78,7 @@ class ClusterProxyTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(ints = {200_000, 1_500_000})
+  @Nightly
   void largeValues_leaveNoGarbage(int size) throws Throwable {
     String value = "v".repeat(size);
     try (Jedis client = connect(first)) {

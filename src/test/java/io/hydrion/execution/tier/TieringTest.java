@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.Nightly;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
@@ -249,6 +250,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Nightly
   void writerThatOutrunsTheDisk_waits() throws Exception {
     Hydrion server = startWith("", "storage-engine faulty");
     HydrionClient client = fill(server, "");
