@@ -61,15 +61,22 @@ class ClusterRecoveryTest extends RealNodes {
     Hydrion one = start("one");
     Hydrion two = start("two");
     meet(one, two);
-    String either = "(?s).*cluster_known_nodes:2.*cluster_voters:(%s|%s)\r.*";
-    String pattern = either.formatted(id(one), id(two));
-    await().atMost(PATIENCE).until(() -> call(one, "CLUSTER INFO").matches(pattern));
-    await().atMost(PATIENCE).until(() -> call(two, "CLUSTER INFO").matches(pattern));
-    if (call(one, "CLUSTER INFO").contains("cluster_voters:" + id(one))) {
+    // For a moment, the node that has joined still names itself, the voter of its former cluster.
+    String voter =
+        await()
+            .atMost(PATIENCE)
+            .until(
+                () -> voters(one),
+                named -> List.of(id(one), id(two)).contains(named) && named.equals(voters(two)));
+    if (voter.equals(id(one))) {
       return List.of("one", "two");
     }
     servers.add(servers.removeFirst());
     return List.of("two", "one");
+  }
+
+  private static String voters(Hydrion server) {
+    return call(server, "CLUSTER INFO").replaceFirst("(?s).*cluster_voters:(.*?)\r.*", "$1");
   }
 
   /** Tries to write until the node redirects; until then it must refuse. */
