@@ -12,7 +12,11 @@ logs=$root/target/ci
 java_home=$(./hydrion java-home)
 
 # The script's first comment is its help, and names its steps in their order.
-usage() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script" >&2 && exit 2; }
+usage() {
+  sed -n '/^# shellcheck/q; 2,$s/^# \{0,1\}//p' "$script"
+  [ "$1" = --help ] || { printf '\nnot understood: %s\n' "$1" >&2 && exit 2; }
+  exit 0
+}
 mapfile -t all_steps < <(sed -n 's/^#   \([a-z][a-z-]*\)  .*/\1/p' "$script")
 
 # Adds to the numbers of passed, failed and skipped tests.
@@ -121,7 +125,7 @@ run_step() {
 run_steps() {
   local step steps=("$@")
   [ $# -gt 0 ] || steps=("${all_steps[@]}")
-  for step in "${steps[@]}"; do [[ " ${all_steps[*]} " == *" $step "* ]] || usage; done
+  for step in "${steps[@]}"; do [[ " ${all_steps[*]} " == *" $step "* ]] || usage "$step"; done
   mkdir -p "$logs"
   touch "$work/counts"
   for step in "${steps[@]}"; do

@@ -26,14 +26,15 @@ class FailedSeedsTest {
         .map(line -> dynamicTest(line, () -> repeat(line.split(" "))));
   }
 
-  private static void repeat(String... words) throws Throwable {
+  private static void repeat(String... words) throws ClassNotFoundException {
     Properties before = (Properties) System.getProperties().clone();
     System.setProperty(TestSeed.PROPERTY, words[1]);
     System.setProperty(TestEffort.PROPERTY, words[2]);
     try {
       TestExecutionSummary summary = NestedRun.of(select(words[0].split("#")));
       if (summary.getTotalFailureCount() > 0) {
-        throw summary.getFailures().getFirst().getException();
+        throw new AssertionError(
+            String.join(" ", words), summary.getFailures().getFirst().getException());
       }
       assertThat(summary.getTestsSucceededCount()).isPositive();
     } finally {

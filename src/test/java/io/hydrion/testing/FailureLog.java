@@ -56,15 +56,17 @@ public final class FailureLog implements TestExecutionListener {
   @Override
   public void executionFinished(TestIdentifier test, TestExecutionResult result) {
     if (result.getStatus() == TestExecutionResult.Status.FAILED) {
-      console.printf(
-          "%nFAILED: mvn test -Dtest='%s' -D%s=%d -D%s=%d%n%s",
-          name(test),
-          TestSeed.PROPERTY,
-          TestSeed.get(),
-          TestEffort.PROPERTY,
-          TestEffort.times(1),
-          HELD.toString(UTF_8));
-      result.getThrowable().ifPresent(failure -> failure.printStackTrace(console));
+      result.getThrowable().ifPresent(failure -> failure.printStackTrace(CAPTURE));
+      // In one piece, or the other JVM's report might come in between.
+      console.print(
+          "%nFAILED: mvn test -Dtest='%s' -D%s=%d -D%s=%d%n%s"
+              .formatted(
+                  name(test),
+                  TestSeed.PROPERTY,
+                  TestSeed.get(),
+                  TestEffort.PROPERTY,
+                  TestEffort.times(1),
+                  HELD.toString(UTF_8)));
     }
     HELD.reset();
   }

@@ -81,7 +81,7 @@ public enum Program {
                 .map(Path::of);
     String remedy =
         debianPackage == null
-            ? "src/test/compat/reference fetches it"
+            ? "src/test/compat/reference fetches it into " + referenceFolder()
             : "Debian's package " + debianPackage + " has it";
     return folders
         .map(folder -> folder.resolve(file))
