@@ -98,7 +98,9 @@ public final class InSyncReplicas {
           member.isWhole = false;
           member.target = offset;
         }
-        if (isInSync(member, replica.acknowledged(), offset, now)) {
+        // Keys from before the first replica are in the copy, but at offset 0.
+        long acknowledged = replica.hasAcknowledged() ? replica.acknowledged() : -1;
+        if (isInSync(member, acknowledged, offset, now)) {
           told.add(name);
         }
       }

@@ -51,7 +51,7 @@ public final class Replica {
   private volatile boolean isDisconnected;
   private volatile boolean acknowledges = true;
   private volatile long acknowledged;
-  private boolean hasAcknowledged; // only used by its connection's thread
+  private volatile boolean hasAcknowledged;
   private volatile long synced;
   private volatile long lastContactMillis;
   private volatile long laggingSinceMillis;
@@ -149,6 +149,11 @@ public final class Replica {
   /** How much of the stream it has applied, in bytes. */
   public long acknowledged() {
     return acknowledged;
+  }
+
+  /** Whether it has confirmed any offset on this connection, and so has loaded its copy. */
+  public boolean hasAcknowledged() {
+    return hasAcknowledged;
   }
 
   /** How much of the stream its append log has on disk, in bytes. */

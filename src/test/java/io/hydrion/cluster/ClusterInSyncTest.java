@@ -21,6 +21,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,6 +43,9 @@ class ClusterInSyncTest extends TwoNodes {
   private volatile Topology pending;
 
   private volatile boolean hasRoom = true;
+
+  /** A replica without room waits for this, with the copy unread, before it gives up. */
+  private volatile CountDownLatch stall = new CountDownLatch(0);
 
   @Override
   Config.Builder configure(Config.Builder config) {
@@ -84,6 +88,7 @@ class ClusterInSyncTest extends TwoNodes {
                   throw e.getCause();
                 }
               } else if (received.toString().endsWith("REDIS")) {
+                stall.await();
                 copiesWithoutRoom.incrementAndGet();
                 throw new StoreFullException("no room for the copy");
               }
@@ -178,6 +183,26 @@ class ClusterInSyncTest extends TwoNodes {
     assertThat(TestServers.settings(replica).resolve("dump.rdb"))
         .content(ISO_8859_1)
         .contains("new-shard");
+  }
+
+  /** Keys from before the first replica leave the offset at 0, which a new replica starts with. */
+  @Test
+  void replicaThatHasNotLoadedItsCopy_isNotInSync() throws Exception {
+    hasRoom = false;
+    stall = new CountDownLatch(1);
+    assertThat(call(first, "SET b 1")).isEqualTo("OK");
+    Hydrion replica = join();
+    TestServers.engine(replica).setNetwork(this::link);
+    try {
+      assertThat(call(replica, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
+      awaitReply(first, "INFO replication", "state=online");
+
+      for (int i = 0; i < 3; i++) { // it takes two reports to get in
+        assertThat(report(first).inSync()).isEmpty();
+      }
+    } finally {
+      stall.countDown();
+    }
   }
 
   /** The second copy shows that the replica has dealt with the first. */
