@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.hydrion.testing.Nightly;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
@@ -16,6 +15,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RandomCommands;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
