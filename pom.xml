@@ -616,7 +616,8 @@
             --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
             --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED
             --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
-            -XX:+EnableDynamicAgentLoading -da:org.apache.calcite... -Dhydrion.hash.seed=20240229 ${test.jvm}
+            -XX:+EnableDynamicAgentLoading -da:org.apache.calcite... -Dhydrion.hash.seed=20240229
+            -Dhydrion.leakDetection=true ${test.jvm}
           </argLine>
         </configuration>
       </plugin>

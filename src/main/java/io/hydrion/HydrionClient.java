@@ -4,8 +4,8 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.WordArguments;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
@@ -113,12 +113,9 @@ public final class HydrionClient implements AutoCloseable {
     for (byte[] argument : arguments) {
       length += headerLength(argument.length) + argument.length + 2L;
     }
-    byte[] request =
-        length > Integer.MAX_VALUE - 64 || !backend.reclaimer().makeRoomOnHeap(worker, length)
-            ? null
-            : BufferPool.tryTake((int) length);
+    byte[] request = length > Integer.MAX_VALUE - 64 ? null : BufferPool.tryTake((int) length);
     if (request == null) {
-      throw refusal(Errors.OUT_OF_MEMORY, arguments);
+      throw refusal(NoMemoryException.WORK_ERROR, arguments);
     }
     ByteBuffer to = ByteBuffer.wrap(request).put(Bytes.of("*" + arguments.length + "\r\n"));
     for (byte[] argument : arguments) {

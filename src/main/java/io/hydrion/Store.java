@@ -1,9 +1,9 @@
 package io.hydrion;
 
 import io.hydrion.execution.dispatch.DirectAccess;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +37,7 @@ public final class Store {
   public byte @Nullable [] get(byte[] key) {
     try {
       return cluster == null ? access.get(key) : (byte[]) cluster.get().call(Bytes.of("GET"), key);
-    } catch (CommandError | StoreFullException e) {
+    } catch (CommandError | NoMemoryException e) {
       throw refusal(e, "GET", key);
     }
   }
@@ -90,7 +90,7 @@ public final class Store {
       } else {
         cluster.get().call(Bytes.of("SET"), key, value, Bytes.of("PX"), Bytes.of("" + ttlMillis));
       }
-    } catch (CommandError | StoreFullException e) {
+    } catch (CommandError | NoMemoryException e) {
       throw refusal(e, "SET", key);
     }
   }

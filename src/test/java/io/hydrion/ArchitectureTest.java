@@ -128,7 +128,7 @@ class ArchitectureTest {
   /** They are public only because the store has several packages. */
   @Test
   void internalsOfTheStore_stayInIt() {
-    Set<String> exported = Set.of("StoreFullException", "Copies", "Arena", "HashTable", "CellMap");
+    Set<String> exported = Set.of("NoMemoryException", "Copies", "Arena", "HashTable", "CellMap");
     assertNoUse(
         (from, to) ->
             !isIn(from, "store")

@@ -55,7 +55,9 @@ abstract class FullCacheFixture {
         words("-Xmx256m -Xms32m -XX:+UseG1GC -XX:TieredStopAtLevel=1 -Xlog:gc:file=gc.log"));
     if (isLaunched) {
       command.addAll(words("-Xmn16m -XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
-      command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2"));
+      command.addAll(
+          words(
+              "-XX:MinHeapFreeRatio=5 -XX:MaxHeapFreeRatio=20 --enable-native-access=ALL-UNNAMED"));
     }
     if (!jvmOptions.isEmpty()) {
       command.addAll(words(jvmOptions));

@@ -6,6 +6,7 @@ import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.Server;
+import io.hydrion.memory.NativeMemory;
 import io.hydrion.server.Backend;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
@@ -27,6 +28,18 @@ public final class TestServers {
 
   public static Hydrion start(Config config, Disk disk) {
     return start(config, Clock.system(), Server.randomGenerator(), disk);
+  }
+
+  /** Starts a server whose keys are in native memory, like those of a process. */
+  public static Hydrion startNative(Config config) {
+    return new Hydrion(
+        Server.start(
+            config,
+            Clock.system(),
+            Server.randomGenerator(),
+            new FileDisk(),
+            null,
+            NativeMemory.open()));
   }
 
   public static Hydrion start(Config config, MetadataQuorum quorum) {

@@ -292,7 +292,7 @@ final class AclSelector {
         || (first != null
             && arguments.argc() > 1
             && first.contains(
-                Bytes.string(arguments.bytes(), arguments.offset(1), arguments.length(1))
+                Bytes.string(arguments.bytes(1), arguments.offset(1), arguments.length(1))
                     .toLowerCase(Locale.ROOT)));
   }
 
@@ -312,7 +312,7 @@ final class AclSelector {
 
   private static boolean matches(byte[] pattern, Arguments arguments, int i) {
     return Glob.matches(
-        pattern, 0, pattern.length, arguments.bytes(), arguments.offset(i), arguments.length(i));
+        pattern, 0, pattern.length, arguments.buffer(i), arguments.offset(i), arguments.length(i));
   }
 
   /** Whether all keys may be read, or also written, whatever their names. */
@@ -330,7 +330,7 @@ final class AclSelector {
           default -> 0;
         };
     for (int i = 1; i < end; i++) {
-      String name = Bytes.string(arguments.bytes(), arguments.offset(i), arguments.length(i));
+      String name = Bytes.string(arguments.bytes(i), arguments.offset(i), arguments.length(i));
       if (!allowsChannel(channels, name, isPattern)) {
         return new Denial(Denial.Reason.CHANNEL, i);
       }

@@ -121,7 +121,7 @@ record AllowedDatabases(
       isAllowed = has(Math.clamp(arguments.longAt(i), -1, Integer.MAX_VALUE));
     } else {
       int length = Math.min(arguments.length(i), TEXT_MAX);
-      String name = Bytes.string(arguments.bytes(), arguments.offset(i), length);
+      String name = Bytes.string(arguments.bytes(i), arguments.offset(i), length);
       isAllowed = names.contains(name) || has(numberOfStore.applyAsInt(name));
     }
     return isAllowed ? null : new Denial(Denial.Reason.DATABASE, i);
@@ -138,7 +138,7 @@ record AllowedDatabases(
 
   private @Nullable Denial checkChannels(Arguments arguments, int end) {
     for (int i = 1; i < Math.min(end, arguments.argc()); i++) {
-      if (!hasChannel(arguments.bytes(), arguments.offset(i), arguments.length(i))) {
+      if (!hasChannel(arguments.bytes(i), arguments.offset(i), arguments.length(i))) {
         return new Denial(Denial.Reason.DATABASE, i);
       }
     }

@@ -1,6 +1,7 @@
 package io.hydrion.algorithm;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * Integers of 1 to 64 bits at any position in a string of bits, which starts with the highest bit
@@ -17,7 +18,7 @@ public final class BitField {
   private BitField() {}
 
   /** Reads an unsigned integer; bits beyond the {@code len} bytes from {@code off} on are zeros. */
-  public static long get(byte[] a, int off, int len, long bitOffset, int bits) {
+  public static long get(ByteBuffer a, int off, int len, long bitOffset, int bits) {
     long first = bitOffset >>> 3;
     int shift = (int) bitOffset & 7;
     if (first >= len) {
@@ -28,12 +29,12 @@ public final class BitField {
     long high;
     long ninth;
     if (left > 8) {
-      high = Long.reverseBytes(Bytes.getLong(a, at));
-      ninth = a[at + 8] & 0xff;
+      high = Long.reverseBytes(Buffers.getLong(a, at));
+      ninth = Buffers.get(a, at + 8) & 0xff;
     } else {
       high = 0;
       for (int i = 0; i < left; i++) {
-        high |= (a[at + i] & 0xffL) << (56 - 8 * i);
+        high |= (Buffers.get(a, at + i) & 0xffL) << (56 - 8 * i);
       }
       ninth = 0;
     }
@@ -46,7 +47,7 @@ public final class BitField {
   }
 
   /** Writes the lowest bits of a value; all affected bytes must exist. */
-  public static void set(byte[] a, int off, long bitOffset, int bits, long value) {
+  public static void set(ByteBuffer a, int off, long bitOffset, int bits, long value) {
     int at = off + (int) (bitOffset >>> 3);
     int from = (int) bitOffset & 7;
     for (int left = bits; left > 0; at++) {
@@ -54,7 +55,11 @@ public final class BitField {
       int shift = 8 - from - n;
       int mask = (1 << n) - 1;
       left -= n;
-      a[at] = (byte) (a[at] & ~(mask << shift) | ((int) (value >>> left) & mask) << shift);
+      Buffers.put(
+          a,
+          at,
+          (byte)
+              (Buffers.get(a, at) & ~(mask << shift) | ((int) (value >>> left) & mask) << shift));
       from = 0;
     }
   }

@@ -1,6 +1,8 @@
 package io.hydrion.algorithm;
 
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -20,10 +22,10 @@ public final class Lcs {
    * The shorter string forms the columns, which keeps rows, and tables of where each byte occurs,
    * short.
    */
-  private final byte[] rowBytes;
+  private final ByteBuffer rowBytes;
   private final int rowOffset;
   private final int rows;
-  private final byte[] columnBytes;
+  private final ByteBuffer columnBytes;
   private final int columnOffset;
   private final int columns;
 
@@ -38,7 +40,7 @@ public final class Lcs {
 
   private boolean runIsOpen;
 
-  public Lcs(byte[] a, int aOffset, int aLength, byte[] b, int bOffset, int bLength) {
+  public Lcs(ByteBuffer a, int aOffset, int aLength, ByteBuffer b, int bOffset, int bLength) {
     swapped = aLength < bLength;
     rowBytes = swapped ? b : a;
     rowOffset = swapped ? bOffset : aOffset;
@@ -48,7 +50,7 @@ public final class Lcs {
     columns = swapped ? aLength : bLength;
     words = (columns + 63) >>> 6;
     for (int c = 0; c < columns; c++) {
-      int value = columnBytes[columnOffset + c] & 0xff;
+      int value = Buffers.get(columnBytes, columnOffset + c) & 0xff;
       long[] bits = occurrences[value];
       if (bits == null) {
         bits = new long[words];
@@ -110,7 +112,8 @@ public final class Lcs {
     int here = count(table, (r - base) * words, c);
     int above = count(table, (r - 1 - base) * words, c);
     while (r > base && c > 0) {
-      if (rowBytes[rowOffset + r - 1] == columnBytes[columnOffset + c - 1]) {
+      if (Buffers.get(rowBytes, rowOffset + r - 1)
+          == Buffers.get(columnBytes, columnOffset + c - 1)) {
         match(r - 1, c - 1);
         here--;
         c--;
@@ -158,7 +161,7 @@ public final class Lcs {
 
   /** Computes the next row from the previous one; both may be the same array. */
   private void advance(long[] from, int fromAt, long[] to, int toAt, int r) {
-    long[] bits = occurrences[rowBytes[rowOffset + r] & 0xff];
+    long[] bits = occurrences[Buffers.get(rowBytes, rowOffset + r) & 0xff];
     if (bits == null) {
       System.arraycopy(from, fromAt, to, toAt, words);
       return;

@@ -1,6 +1,8 @@
 package io.hydrion.algorithm;
 
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 
 /** Appleby's MurmurHash2, which formats of Redis prescribe. Clients can make it collide. */
 public final class MurmurHash2 {
@@ -17,18 +19,18 @@ public final class MurmurHash2 {
       h = h * FACTOR_32 ^ (k ^ k >>> 24) * FACTOR_32;
     }
     if ((len & 3) > 0) {
-      h = (h ^ (int) tail(a, end, len & 3)) * FACTOR_32;
+      h = (h ^ (int) tail(ByteBuffer.wrap(a), end, len & 3)) * FACTOR_32;
     }
     h = (h ^ h >>> 13) * FACTOR_32;
     return h ^ h >>> 15;
   }
 
   /** The variant MurmurHash64A. */
-  public static long hash64(byte[] a, int off, int len, long seed) {
+  public static long hash64(ByteBuffer a, int off, int len, long seed) {
     long h = seed ^ len * FACTOR_64;
     int end = off + (len & ~7);
     for (int at = off; at < end; at += 8) {
-      long k = Bytes.getLong(a, at) * FACTOR_64;
+      long k = Buffers.getLong(a, at) * FACTOR_64;
       h = (h ^ (k ^ k >>> 47) * FACTOR_64) * FACTOR_64;
     }
     if ((len & 7) > 0) {
@@ -38,10 +40,10 @@ public final class MurmurHash2 {
     return h ^ h >>> 47;
   }
 
-  private static long tail(byte[] a, int at, int n) {
+  private static long tail(ByteBuffer a, int at, int n) {
     long k = 0;
     for (int i = n - 1; i >= 0; i--) {
-      k = k << 8 | a[at + i] & 0xff;
+      k = k << 8 | a.get(at + i) & 0xff;
     }
     return k;
   }

@@ -128,7 +128,7 @@ final class ValueDigest implements ValueSink {
   @Override
   public void streamEntry(long ms, long seq, ByteRanges words, int count) {
     for (int i = 0; i < count; i++) {
-      add('x', ms, seq, i, SeededHash.of(words.bytes(), words.offset(i), words.length(i), SEED));
+      add('x', ms, seq, i, SeededHash.of(words.bytes(i), words.offset(i), words.length(i), SEED));
     }
   }
 

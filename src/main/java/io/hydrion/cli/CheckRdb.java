@@ -3,6 +3,7 @@ package io.hydrion.cli;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.ObjectTypes;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileSink;
@@ -12,7 +13,6 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.time.Clock;
 import io.hydrion.util.SeededHash;
@@ -134,7 +134,7 @@ public final class CheckRdb extends Tool {
       } catch (RdbFormatException e) {
         fail(e.offset(), e.reason());
         return false;
-      } catch (StoreFullException e) {
+      } catch (NoMemoryException e) {
         fail(reader.offset(), "Not enough memory for the value: raise it with HYDRION_JAVA_OPTS");
         return false;
       }

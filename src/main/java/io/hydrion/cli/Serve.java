@@ -13,8 +13,8 @@ import io.hydrion.config.ShutdownOption;
 import io.hydrion.engine.Server;
 import io.hydrion.engine.ServerLog;
 import io.hydrion.memory.HeapTrimmer;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -131,7 +131,7 @@ final class Serve extends Tool {
       log.error("Fatal error loading the database file, exiting: {}", e.getMessage());
       log.error("Terminating server after rdb file reading failure.");
       return 1;
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       log.error(
           "The saved data does not fit into a heap of {} bytes, exiting. Its files are unchanged."
               + " Start with more memory; a lower maxmemory applies after loading.",

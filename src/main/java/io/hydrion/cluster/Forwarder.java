@@ -3,6 +3,8 @@ package io.hydrion.cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
@@ -10,8 +12,6 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.ArrayList;
@@ -231,7 +231,7 @@ final class Forwarder implements ClusterState.Forwarding {
     try {
       commands =
           target == null ? call.commands : Copies.make(call.bytes(), () -> asking(call.commands));
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       take(call, OwnedBytes.wrap(NO_MEMORY));
       return;
     }

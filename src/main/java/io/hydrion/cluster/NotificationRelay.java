@@ -2,11 +2,11 @@ package io.hydrion.cluster;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import org.apache.logging.log4j.LogManager;
@@ -80,7 +80,7 @@ record NotificationRelay(ServerContext context) implements Feeds.Relay {
                   new RespReader(push, push.length).next() instanceof List<?> words
                       ? words
                       : List.of());
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       LOG.warn("A keyspace event of another node is not published: {}", e.getMessage());
       return;
     }

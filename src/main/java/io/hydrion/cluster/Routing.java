@@ -62,7 +62,7 @@ final class Routing implements Request.Route {
     isChannel |= request.command().has(CommandFlags.PUBSUB);
     if (slot == NONE) {
       slot = keySlot;
-      first = request.bytes();
+      first = request.bytes(argument);
       firstOffset = request.offset(argument);
       firstLength = request.length(argument);
     } else if (slot != keySlot) {
@@ -72,7 +72,11 @@ final class Routing implements Request.Route {
       hasSeveral =
           request.length(argument) != firstLength
               || !Bytes.equal(
-                  first, firstOffset, request.bytes(), request.offset(argument), firstLength);
+                  first,
+                  firstOffset,
+                  request.bytes(argument),
+                  request.offset(argument),
+                  firstLength);
     }
     if (view.topology().target(slot) != null && !isChannel) {
       if (exists(request, request.key(argument, entry))) {

@@ -7,14 +7,13 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
@@ -141,7 +140,7 @@ final class ScatterGather {
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     try {
       send(forwarder, view, request, then);
-    } catch (ReplyTooLargeException | StoreFullException e) {
+    } catch (ReplyTooLargeException | NoMemoryException e) {
       then.accept(NO_MEMORY);
     }
   }
@@ -226,25 +225,24 @@ final class ScatterGather {
     long bytes =
         parts.stream().mapToLong(part -> part.bytes).sum()
             + (PART_BYTES + commonBytes) * parts.size();
-    if (bytes > SlabAllocator.SMALL_MAX
-        && !Heap.hasReserveFor(bytes)) { // nobody checks short parts
-      throw new StoreFullException(bytes);
+    if (bytes > Heap.UNCHECKED_MAX && !Heap.fits(bytes)) { // nobody checks short parts
+      throw NoMemoryException.forWork(bytes);
     }
     List<RespWriter> commands = new ArrayList<>();
     for (Part part : parts) {
       RespWriter out = RespWriter.pooled(commonBytes + part.bytes);
       out.array(part.words + request.argc() - end);
-      out.bulk(request.bytes(), request.offset(0), request.length(0));
+      out.bulk(request.buffer(0), request.offset(0), request.length(0));
       commands.add(out);
     }
     for (int i = 1; i < end; i++) {
       commands
           .get(partOfKey[(i - 1) / step])
-          .bulk(request.bytes(), request.offset(i), request.length(i));
+          .bulk(request.buffer(i), request.offset(i), request.length(i));
     }
     for (int i = end; i < request.argc(); i++) {
       for (RespWriter command : commands) {
-        command.bulk(request.bytes(), request.offset(i), request.length(i));
+        command.bulk(request.buffer(i), request.offset(i), request.length(i));
       }
     }
     parts.forEach(part -> part.command = commands.get(part.number).finish());

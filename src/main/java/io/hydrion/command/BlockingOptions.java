@@ -18,7 +18,7 @@ public final class BlockingOptions {
     if (request.isLong(i) && request.longAt(i) >= 0 && request.longAt(i) <= PLAIN_SECONDS_MAX) {
       return checked(request, request.longAt(i) * 1000);
     }
-    LongDouble seconds = LongDouble.parse(request.bytes(), request.offset(i), request.length(i));
+    LongDouble seconds = LongDouble.parse(request.bytes(i), request.offset(i), request.length(i));
     if (seconds == null) {
       throw new CommandError(Errors.TIMEOUT_NOT_FLOAT);
     }

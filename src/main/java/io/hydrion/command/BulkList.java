@@ -1,10 +1,12 @@
 package io.hydrion.command;
 
+import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
-import io.hydrion.protocol.CommandError;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -20,9 +22,7 @@ public final class BulkList {
   /** What surrounds a string besides the digits of its length. */
   private static final int FRAME_BYTES = 5;
 
-  /** The error when the list is full. */
-  public static final String TOO_LARGE = "ERR the reply is too large for the memory that is left";
-
+  private final Request request;
   private final Deque<byte[]> pages = new ArrayDeque<>();
   private byte[] page = Bytes.EMPTY;
   private int length;
@@ -30,23 +30,22 @@ public final class BulkList {
   private long count;
   private boolean full;
 
-  /** How much of the heap its pages take, with the one that has found no room. */
-  private long heapBytes;
+  /**
+   * @param request reserves the memory
+   */
+  public BulkList(Request request) {
+    this.request = request;
+  }
 
-  /** Whether the heap has no room for more. */
+  /** Whether there is no memory for more. */
   public boolean isFull() {
     return full;
   }
 
-  /**
-   * Fails if the list is full. A cache then makes room and repeats the command, unless that needs
-   * more than a quarter of the heap.
-   */
+  /** Fails if the list is full. */
   public void requireWhole() {
     if (full) {
-      throw heapBytes <= Heap.capacity() / 4
-          ? StoreFullException.beforeChanges(heapBytes + heapBytes / 4)
-          : new CommandError(TOO_LARGE);
+      throw NoMemoryException.forWork(bytes());
     }
   }
 
@@ -59,7 +58,7 @@ public final class BulkList {
   }
 
   /** Adds a string, unless the list is full. */
-  public void add(byte[] a, int off, int len) {
+  public void add(ByteBuffer a, int off, int len) {
     if (full) {
       return;
     }
@@ -73,7 +72,7 @@ public final class BulkList {
     }
     page[length] = '$';
     length = newline(Bytes.putDecimal(page, length + 1, len));
-    System.arraycopy(a, off, page, length, len);
+    Buffers.copy(a, off, page, length, len);
     length = newline(length + len);
     count++;
   }
@@ -88,9 +87,7 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    heapBytes += Heap.arrayLength(size);
-    boolean usesReserve = Heap.isOrdinaryBuffer(fullPageBytes + size);
-    byte[] next = size < PAGE_BYTES_MAX ? new byte[size] : Heap.tryBytes(size, usesReserve);
+    byte[] next = request.tryReserve(size) ? Heap.tryBytes(size) : null;
     full = next == null;
     page = next == null ? Bytes.EMPTY : next;
   }
@@ -117,6 +114,7 @@ public final class BulkList {
 
   private void writeAll(RespWriter out) {
     for (byte[] full = pages.poll(); full != null; full = pages.poll()) {
+      request.unreserve(full.length); // it counts as the client's now
       out.raw(full);
     }
     out.raw(page, 0, length);
@@ -128,7 +126,7 @@ public final class BulkList {
     page = Bytes.EMPTY;
     length = 0;
     fullPageBytes = 0;
-    heapBytes = 0;
+
     count = 0;
   }
 

@@ -6,6 +6,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.text.DoubleText;
+import java.nio.ByteBuffer;
 
 /** A call of SSCAN, HSCAN or ZSCAN: collects the elements of the reply. */
 public final class ElementScan {
@@ -26,10 +27,11 @@ public final class ElementScan {
   }
 
   private final ScanOptions options;
-  private final BulkList found = new BulkList();
+  private final BulkList found;
   private long visited;
 
-  private ElementScan(ScanOptions options) {
+  private ElementScan(Request request, ScanOptions options) {
+    found = new BulkList(request);
     this.options = options;
   }
 
@@ -45,11 +47,11 @@ public final class ElementScan {
     options.checkCursor();
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
-      reply(out, 0, new BulkList());
+      reply(out, 0, new BulkList(request));
     } else {
       Database.require(entry, type);
       options.read();
-      new ElementScan(options).run(out, value.walk(entry));
+      new ElementScan(request, options).run(out, value.walk(entry));
     }
   }
 
@@ -72,7 +74,7 @@ public final class ElementScan {
   }
 
   /** Adds a member of a set. */
-  public void member(byte[] a, int at, int n) {
+  public void member(ByteBuffer a, int at, int n) {
     visited++;
     if (options.pattern().matches(a, at, n)) {
       found.add(a, at, n);
@@ -80,7 +82,7 @@ public final class ElementScan {
   }
 
   /** Adds a field of a hash with its value, unless the client wants no values. */
-  public void field(byte[] a, int field, int fieldLength, int value, int valueLength) {
+  public void field(ByteBuffer a, int field, int fieldLength, int value, int valueLength) {
     visited++;
     if (options.pattern().matches(a, field, fieldLength)) {
       found.add(a, field, fieldLength);
@@ -91,13 +93,13 @@ public final class ElementScan {
   }
 
   /** Adds a member of a sorted set with its score, unless the client wants no scores. */
-  public void scored(byte[] a, int at, int n, double score) {
+  public void scored(ByteBuffer a, int at, int n, double score) {
     visited++;
     if (options.pattern().matches(a, at, n)) {
       found.add(a, at, n);
       if (!options.noValues()) {
         byte[] text = new byte[DoubleText.LENGTH_MAX];
-        found.add(text, 0, DoubleText.put(text, 0, score));
+        found.add(ByteBuffer.wrap(text), 0, DoubleText.put(text, 0, score));
       }
     }
   }

@@ -17,6 +17,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -211,7 +212,7 @@ public final class KeyWalk {
     private void visit(Partition partition, Entry key) {
       reader.work += 1 + key.keyLength() / BYTES_A_UNIT;
       if (key.expireAt() > reader.now
-          && pattern.matches(key.keyBytes(), key.keyOffset(), key.keyLength())
+          && pattern.matches(ByteBuffer.wrap(key.keyBytes()), key.keyOffset(), key.keyLength())
           && (user == null || user.check(permission, new KeyCall(key), database) == null)) {
         reader.visit(partition, key);
       }
@@ -221,7 +222,7 @@ public final class KeyWalk {
   /** A call whose only argument is a key. */
   private record KeyCall(Entry key) implements Arguments {
     @Override
-    public byte[] bytes() {
+    public byte[] bytes(int i) {
       return key.keyBytes();
     }
 
@@ -242,17 +243,17 @@ public final class KeyWalk {
 
     @Override
     public boolean is(int i, String word) {
-      return Bytes.equalIgnoreCase(bytes(), offset(i), length(i), word);
+      return Bytes.equalIgnoreCase(bytes(i), offset(i), length(i), word);
     }
 
     @Override
     public boolean isLong(int i) {
-      return Bytes.isLong(bytes(), offset(i), length(i));
+      return Bytes.isLong(bytes(i), offset(i), length(i));
     }
 
     @Override
     public long longAt(int i) {
-      return Bytes.parseLong(bytes(), offset(i), length(i));
+      return Bytes.parseLong(bytes(i), offset(i), length(i));
     }
 
     @Override

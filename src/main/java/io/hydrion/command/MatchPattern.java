@@ -3,6 +3,7 @@ package io.hydrion.command;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.Glob;
+import java.nio.ByteBuffer;
 
 /** The glob pattern of KEYS or of a MATCH option; without one everything matches. */
 public final class MatchPattern {
@@ -19,7 +20,7 @@ public final class MatchPattern {
     matchesAll = len == 1 && a[off] == '*';
   }
 
-  public boolean matches(byte[] a, int off, int len) {
+  public boolean matches(ByteBuffer a, int off, int len) {
     return matchesAll || Glob.matches(pattern, offset, length, a, off, len);
   }
 

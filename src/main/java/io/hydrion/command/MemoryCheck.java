@@ -3,13 +3,10 @@ package io.hydrion.command;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.NamedStore;
-import io.hydrion.store.arena.StoreFullException;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
 public final class MemoryCheck {
@@ -21,91 +18,34 @@ public final class MemoryCheck {
    */
   private static final long LENGTH_MAX = Integer.MAX_VALUE - (1 << 20);
 
-  /** Requests up to this size may always wait: they take no more than their clients do anyway. */
-  private static final int WAITING_FREE = 4096;
-
   private MemoryCheck() {}
 
   /**
-   * Checks for memory to store the arguments.
+   * Checks for memory to store the arguments, before the first of them is.
    *
-   * @throws StoreFullException when there is none
+   * @throws NoMemoryException when there is none
    */
   public static void forArguments(Request request) {
-    forBytes(2L * request.byteCount());
+    if (request.byteCount() > LARGE) {
+      forData(request, request.byteCount());
+    }
   }
 
-  /**
-   * Checks for this many bytes, needed until the command ends.
-   *
-   * @throws StoreFullException when there is none
-   */
-  public static void forBytes(long bytes) {
-    if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
-      throw StoreFullException.beforeChanges(bytes);
+  private static void forData(Request request, long bytes) {
+    if (bytes + bytes / 8 > request.keyspace().slabs().availableBytes()) {
+      throw NoMemoryException.forData(bytes);
     }
   }
 
   /**
-   * As {@link #forBytes}, for a value that is about to be built piece by piece: no key is evicted
-   * for one that cannot fit. What another server has stored is always tried.
+   * As {@link #forArguments}, for a value that is about to be built piece by piece. What another
+   * server has stored is always tried.
    */
   public static void forValue(Request request, long bytes) {
     if (request.db().wouldEmptyTheCache(bytes)) {
       throw new CommandError(Errors.OUT_OF_MEMORY);
-    } else if (!request.isReplaying() && !request.session().isPrimary()) {
-      forBytes(bytes + bytes / 8);
-    }
-  }
-
-  /**
-   * As {@link #forBytes}, for a buffer whose final size is unknown. No key is evicted once it takes
-   * a quarter of the heap: it may never fit, and would empty the cache on the way.
-   */
-  public static void forGrowing(long bytes) {
-    if (bytes <= Heap.capacity() / 4) {
-      forBytes(bytes);
-    } else if (!Heap.hasRoomFor(bytes)) {
-      throw new StoreFullException("no room for a buffer");
-    }
-  }
-
-  /** As {@link #forGrowing}, for pieces, of which only {@code newBytes} are yet to be allocated. */
-  public static void forPieces(long heldBytes, long newBytes) {
-    long unseen = Heap.unseenBytes(heldBytes, newBytes + LARGE);
-    if (heldBytes > 2 * LARGE && !Heap.hasRoomFor(unseen)) {
-      throw heldBytes <= Heap.capacity() / 4
-          ? StoreFullException.beforeChanges(heldBytes + heldBytes / 4)
-          : new StoreFullException("no room for a buffer");
-    }
-  }
-
-  /**
-   * Checks for room before a command adds to the values that are Java objects. Nobody checks small
-   * ones, and the keys that are evicted for them leave their room in the slabs at first.
-   */
-  public static void forSmallObjects(Request request) {
-    if (!request.isReplaying() && !request.session().isPrimary() && Heap.isShort()) {
-      throw StoreFullException.beforeChanges(0);
-    }
-  }
-
-  /**
-   * Makes room for a command that is about to {@link Request#await}. It is refused while others
-   * that do hold half of the heap that the keys leave, and as much as all clients may.
-   */
-  public static void forWaiting(Request request) {
-    if (request.byteCount() <= WAITING_FREE || request.isRetry()) {
-      return;
-    }
-    MemoryBudget budget = request.worker().context().budget();
-    long waiting = budget.read(Part.WAITING);
-    if (waiting <= budget.spare() / 2) {
-      return;
-    } else if (waiting > budget.crowdAllowance()) {
-      throw new CommandError("OOM too many large commands are waiting; try again");
-    } else if (!Heap.hasRoomFor(2 * LARGE)) {
-      throw StoreFullException.beforeChanges(2 * LARGE);
+    } else if (bytes > LARGE && !request.isReplaying()) {
+      forData(request, bytes);
     }
   }
 

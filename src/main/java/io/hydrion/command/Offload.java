@@ -27,7 +27,7 @@ public final class Offload {
     RespWriter command = new RespWriter();
     command.array(request.argc() - from);
     for (int i = from; i < request.argc(); i++) {
-      command.bulk(request.bytes(), request.offset(i), request.length(i));
+      command.bulk(request.buffer(i), request.offset(i), request.length(i));
     }
     CompletableFuture<byte[]> reply =
         cluster.senderFor(request.session()).apply(node, command.toBytes());

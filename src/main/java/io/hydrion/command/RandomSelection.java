@@ -41,6 +41,6 @@ public final class RandomSelection {
    * refused, since nothing else would stop it.
    */
   public static boolean isTooMany(Request request, long count) {
-    return count > request.worker().context().clientMemory().bound() / BULK_BYTES_MIN;
+    return count > request.worker().context().budget().work().max() / BULK_BYTES_MIN;
   }
 }

@@ -56,7 +56,7 @@ public final class ScanOptions {
         error = readCount(++i);
       } else if (hasValue && request.is(i, "match")) {
         i++;
-        pattern.set(request.bytes(), request.offset(i), request.length(i));
+        pattern.set(request.bytes(i), request.offset(i), request.length(i));
       } else if (hasValue && what == Of.KEYS && request.is(i, "type")) {
         type = request.text(++i);
       } else if (request.is(i, "novalues")) {
@@ -108,7 +108,7 @@ public final class ScanOptions {
     if (request.isLong(cursorAt)) {
       return request.longAt(cursorAt) >= 0;
     }
-    byte[] a = request.bytes();
+    byte[] a = request.bytes(cursorAt);
     int at = request.offset(cursorAt);
     int end = at;
     while (end < request.offset(cursorAt) + request.length(cursorAt) && a[end] != 0) {
@@ -143,8 +143,10 @@ public final class ScanOptions {
     long value = 0;
     boolean isNegative = false;
     int from = request.offset(cursorAt);
-    for (int at = from; at < from + request.length(cursorAt) && request.bytes()[at] != 0; at++) {
-      byte b = request.bytes()[at];
+    for (int at = from;
+        at < from + request.length(cursorAt) && request.bytes(cursorAt)[at] != 0;
+        at++) {
+      byte b = request.bytes(cursorAt)[at];
       isNegative |= b == '-';
       value = b < '0' ? 0 : value * 10 + b - '0';
     }

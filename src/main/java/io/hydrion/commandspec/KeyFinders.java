@@ -82,7 +82,7 @@ public final class KeyFinders {
     if (statement == 0 || statement == arguments.argc()) {
       return "";
     }
-    byte[] a = arguments.bytes();
+    byte[] a = arguments.bytes(statement);
     int at = arguments.offset(statement);
     int end = at + arguments.length(statement);
     for (int next; (next = afterBlank(a, at, end)) > at; ) {

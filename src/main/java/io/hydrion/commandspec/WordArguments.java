@@ -22,7 +22,7 @@ public final class WordArguments implements Arguments {
   }
 
   @Override
-  public byte[] bytes() {
+  public byte[] bytes(int i) {
     return bytes;
   }
 

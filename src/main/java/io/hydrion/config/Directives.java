@@ -312,6 +312,7 @@ public final class Directives {
 
   public static final Directive<Long> MAXMEMORY =
       row("maxmemory", new Kind.MemoryLimit(), "0", Kind.MemoryLimit::bytes);
+  public static final Directive<Long> WORK_MEMORY = unsignedBytes("work-memory", 0, LONG_MAX, 0);
   public static final Directive<MaxmemoryPolicy> MAXMEMORY_POLICY =
       choice(
           "maxmemory-policy",

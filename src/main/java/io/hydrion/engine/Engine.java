@@ -13,6 +13,7 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SECURE_DELETE;
 import static io.hydrion.config.Directives.TIER_EVERY_VALUE;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.WORK_MEMORY;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.hydrion.acl.Users;
@@ -56,9 +57,10 @@ import io.hydrion.execution.tier.TierDirectory;
 import io.hydrion.execution.tier.Tiering;
 import io.hydrion.limits.Logins;
 import io.hydrion.limits.RateLimiter;
-import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.VirtualMemory;
 import io.hydrion.metrics.HotKeys;
 import io.hydrion.metrics.InstantaneousMetrics;
 import io.hydrion.metrics.Monitors;
@@ -100,13 +102,16 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the parts of one server, connects them, and closes them. Thread-safe. */
 public final class Engine implements AutoCloseable {
+  private static final int LEAK_WAIT_MILLIS = 5000;
+
   // The parts that Commands, HttpRoutes and Server hand out.
   final ServerContext context;
   final AdmissionControl admission;
@@ -147,19 +152,24 @@ public final class Engine implements AutoCloseable {
       Map<String, String> renamed,
       Clock clock,
       RandomGenerator random) {
-    this(settings, families, renamed, clock, random, new FileDisk());
+    this(settings, families, renamed, clock, random, new FileDisk(), null);
   }
 
-  /** As above, on the caller's disks. */
+  /**
+   * As above, on the caller's disks.
+   *
+   * @param memory where keys are stored; null: on the Java heap
+   */
   public Engine(
       Settings settings,
       Function<Engine, ? extends Collection<CommandDefinition>> families,
       Map<String, String> renamed,
       Clock clock,
       RandomGenerator random,
-      Disk disk) {
+      Disk disk,
+      @Nullable VirtualMemory memory) {
     tls = new Tls(settings, clock);
-    context = context(settings, clock, random, disk, cron);
+    context = context(settings, clock, random, disk, new SlabAllocator(memory));
     AuditLog audit = context.audit();
     tls.onRefusal(
         (address, reason) ->
@@ -218,10 +228,10 @@ public final class Engine implements AutoCloseable {
             replication,
             pause,
             disk,
-            new ReadMemory(Heap.capacity(), this::awaitRoomForEvents),
+            new ReadMemory(context.budget().work()),
             context.clientMemory(),
             context.budget());
-    tables = new TableService(clock, context.budget(), this::makeRoomForRows);
+    tables = new TableService(clock, context.budget());
     purge =
         new DiskPurge(
             () ->
@@ -286,33 +296,18 @@ public final class Engine implements AutoCloseable {
     }
   }
 
-  private boolean awaitRoomForEvents(long bytes) {
-    return withWorker(worker -> reclaimer.makeRoomForReply(worker, bytes, true));
-  }
-
-  private boolean makeRoomForRows(long bytes, long waitingBytes) {
-    return withWorker(worker -> reclaimer.makeRoomForRequest(worker, null, bytes, waitingBytes));
-  }
-
-  private boolean withWorker(Predicate<Worker> step) {
-    Worker worker = executor.workers().take();
-    try {
-      return step.test(worker);
-    } finally {
-      executor.workers().release(worker);
-    }
-  }
-
   private ServerContext context(
-      Settings settings, Clock clock, RandomGenerator random, Disk disk, Cron cron) {
+      Settings settings, Clock clock, RandomGenerator random, Disk disk, SlabAllocator slabs) {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed =
         TierDirectory.savedSeed(settings, disk)
             .orElseGet(() -> Long.getLong("hydrion.hash.seed", SeededHash.newSeed()));
     Keyspace keyspace =
-        new Keyspace(Stripes.shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
+        new Keyspace(
+            Stripes.shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL, slabs);
     Stripes.follow(settings, keyspace);
-    MemoryBudget budget = new MemoryBudget(keyspace.slabs());
+    MemoryBudget budget = new MemoryBudget(slabs, clock);
+    budget.setLimits(settings.get(MAXMEMORY), settings.get(WORK_MEMORY));
     ServerFlags flags = new ServerFlags(settings);
     KeyListeners keyListeners = new KeyListeners(flags::setHasKeyListeners);
     SharedRandom shared = new SharedRandom(random);
@@ -629,5 +624,27 @@ public final class Engine implements AutoCloseable {
     context.audit().close();
     context.budget().close();
     context.keyspace().slabs().setZeroing(false);
+    if (Boolean.getBoolean("hydrion.leakDetection")) {
+      checkForLeaks();
+    }
+  }
+
+  /** For tests. Threads that have been told to stop may still be releasing what they hold. */
+  private void checkForLeaks() {
+    for (int i = 0; i < LEAK_WAIT_MILLIS && leaks() != null; i++) {
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+    }
+    if (leaks() instanceof String leaks) {
+      throw new AssertionError(leaks);
+    }
+  }
+
+  private @Nullable String leaks() {
+    Keyspace keyspace = context.keyspace();
+    long spans = keyspace.slabs().spanBytes() - keyspace.reservedBytes();
+    long reserved = context.budget().work().reservedBytes();
+    return spans == 0 && reserved == 0
+        ? null
+        : "not released: %d bytes of spans, %d of reservations".formatted(spans, reserved);
   }
 }

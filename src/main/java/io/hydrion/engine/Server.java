@@ -16,6 +16,8 @@ import io.hydrion.config.RenameCommand;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.memory.NativeMemory;
+import io.hydrion.memory.VirtualMemory;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.time.Clock;
@@ -85,7 +87,14 @@ public final class Server implements AutoCloseable {
    */
   public static Server listen(Settings settings) {
     Exposure.requireListener(settings);
-    return listen(settings, Clock.system(), randomGenerator(), new FileDisk(), true, null);
+    return listen(
+        settings,
+        Clock.system(),
+        randomGenerator(),
+        new FileDisk(),
+        true,
+        null,
+        NativeMemory.open());
   }
 
   /** A generator with a secret seed. */
@@ -104,8 +113,19 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
+    return start(config, clock, random, disk, quorum, null);
+  }
+
+  /** As above, with its keys in this memory instead of the Java heap. */
+  public static Server start(
+      Config config,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      @Nullable MetadataQuorum quorum,
+      @Nullable VirtualMemory memory) {
     config.warnings().forEach(LOG::warn);
-    Server server = listen(new Settings(config), clock, random, disk, false, quorum);
+    Server server = listen(new Settings(config), clock, random, disk, false, quorum, memory);
     boolean started = false;
     try {
       if (!server.load()) {
@@ -124,9 +144,20 @@ public final class Server implements AutoCloseable {
   }
 
   /** The parts of a server, which have neither ports nor files yet. */
-  static Engine newEngine(Settings settings, Clock clock, RandomGenerator random, Disk disk) {
+  static Engine newEngine(
+      Settings settings,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      @Nullable VirtualMemory memory) {
     return new Engine(
-        settings, parts -> commands(settings, parts), renamed(settings), clock, random, disk);
+        settings,
+        parts -> commands(settings, parts),
+        renamed(settings),
+        clock,
+        random,
+        disk,
+        memory);
   }
 
   private static Server listen(
@@ -135,13 +166,14 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk plainDisk,
       boolean isProcess,
-      @Nullable MetadataQuorum quorum) {
+      @Nullable MetadataQuorum quorum,
+      @Nullable VirtualMemory memory) {
     Thread preload = RespServer.preload(settings);
     Disk disk;
     Engine engine;
     try {
       disk = DataEncryption.open(settings, plainDisk, isProcess);
-      engine = newEngine(settings, clock, random, disk);
+      engine = newEngine(settings, clock, random, disk, memory);
     } finally {
       Uninterruptibles.run(preload::join);
     }

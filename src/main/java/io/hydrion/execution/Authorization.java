@@ -35,7 +35,7 @@ public final class Authorization {
           i == 0
               ? request.command().fullName()
               : Bytes.string(
-                  request.bytes(),
+                  request.bytes(i),
                   request.offset(i),
                   Math.min(request.length(i), AclLog.TEXT_MAX + 1));
       log(session, request, denial.reason(), context, object, user.name());

@@ -3,16 +3,16 @@ package io.hydrion.execution;
 import io.hydrion.audit.LogTags;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Reservation;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.StoreFullException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -34,14 +34,10 @@ public final class BackgroundWork {
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
-  /** A command is copied to be finished later, and its handler has copied what the work needs. */
-  private static final int COPIES = 2;
-
   private final ServerContext context;
   private final CommandExecutor executor;
   private final WorkerPool workers;
   private final Set<Thread> running = ConcurrentHashMap.newKeySet();
-  private final AtomicLong bytes = new AtomicLong();
   private volatile boolean closed;
 
   /** A command that waits for work; belongs to the thread that does it. */
@@ -52,13 +48,12 @@ public final class BackgroundWork {
       long shards,
       long redacted,
       long beganNanos,
-      AtomicLong countedBytes) {}
+      Reservation memory) {}
 
   BackgroundWork(ServerContext context, CommandExecutor executor, WorkerPool workers) {
     this.context = context;
     this.executor = executor;
     this.workers = workers;
-    context.budget().register(Part.WAITING, bytes::get);
   }
 
   /** How many clients wait for work. */
@@ -73,7 +68,7 @@ public final class BackgroundWork {
     QueuedCommand command;
     try {
       command = retained != null ? retained : request.queue();
-    } catch (StoreFullException e) { // other threads have taken the room that was made for it
+    } catch (NoMemoryException e) {
       LOG.warn("Closing client {}: no room for its waiting command", session.address());
       work.last().run();
       session.closeAfterReply(); // not an error: a part of the work may have begun
@@ -87,9 +82,9 @@ public final class BackgroundWork {
             request.shardSet(),
             request.redacted(),
             context.clock().nanos(),
-            new AtomicLong());
-    bytes.addAndGet(
-        job.countedBytes.addAndGet((job.isRetained ? 1 : COPIES) * job.command.memory()));
+            context.budget().work().reservation(Part.WAITING));
+    // The handler has reserved for its work, and that need lasts as long as the work does.
+    job.memory.add(Math.max(command.memory(), request.takeHandedOver()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);
@@ -116,13 +111,9 @@ public final class BackgroundWork {
         throw e;
       }
     } finally {
-      uncount(job);
+      job.memory.close();
       running.remove(Thread.currentThread());
     }
-  }
-
-  private void uncount(Job job) {
-    bytes.addAndGet(-job.countedBytes.getAndSet(0));
   }
 
   /** Does one piece of work and finishes the command; returns the work still to do, or null. */
@@ -162,7 +153,7 @@ public final class BackgroundWork {
       worker.end();
     }
     if (reply != null) {
-      uncount(job); // before the client can send its next command
+      job.memory.close(); // before the client can send its next command
       job.session.setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());

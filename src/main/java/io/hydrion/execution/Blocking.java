@@ -1,6 +1,5 @@
 package io.hydrion.execution;
 
-import io.hydrion.memory.LargeReplies;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.RespWriter;
@@ -16,7 +15,6 @@ import io.hydrion.store.Shard;
 import io.hydrion.util.Scheduler;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
@@ -41,8 +39,6 @@ public final class Blocking {
    */
   private static final long CHECK_MILLIS_MAX = 100;
 
-  private static final int LARGE_REPLY_BYTES = 16 * 1024;
-
   private final ServerContext context;
   private final CommandExecutor executor;
   private final Scheduler timers;
@@ -52,9 +48,6 @@ public final class Blocking {
 
   /** When to retry the commands that wait for a key although nobody has changed it. */
   private final Map<DatabaseKey, Long> attempts = new ConcurrentHashMap<>();
-
-  /** Ready keys whose waiters are yet to be served. These must not time out meanwhile. */
-  private final Set<DatabaseKey> deferred = ConcurrentHashMap.newKeySet();
 
   /** Belongs to the timers' thread, which creates it for the first retry. */
   private @Nullable Worker retrying;
@@ -153,8 +146,6 @@ public final class Blocking {
       for (BlockedClient waiter : waiters.timed()) {
         if (waiter.deadlineMillis > now) {
           break;
-        } else if (!deferred.isEmpty() && waiter.keys.stream().anyMatch(deferred::contains)) {
-          continue;
         }
         waiters.timed().remove(waiter);
         end(waiter, waiter.timeoutReply);
@@ -283,9 +274,7 @@ public final class Blocking {
 
   /** Runs the commands that wait for a key, oldest first, until the key is used up. */
   void serve(Worker worker, DatabaseKey key) {
-    if (!deferred.isEmpty()) {
-      deferred.remove(key);
-    }
+
     byte[] bytes = key.key().bytes();
     Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
@@ -303,34 +292,10 @@ public final class Blocking {
       if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
-        if (reply.length()
-            > LARGE_REPLY_BYTES) { // one entry of a stream may go to a thousand readers
-          LargeReplies replies = context.clientMemory().replies();
-          waiter.session.output().whenSent(replies.lease(reply.length())::release);
-          if (waiter != waiting.getLast() && defers(key, context.clock().monotonicMillis())) {
-            return;
-          }
-        }
+
       } else if (there && !existsNow(shard, key, entry)) {
         return;
       }
-    }
-  }
-
-  /** Whether the other waiters of a key are served later, when large replies have been sent. */
-  private boolean defers(DatabaseKey key, long sinceMillis) {
-    deferred.add(key); // first: it may be served, and removed, at once
-    boolean waits =
-        context.clientMemory().replies().defers(sinceMillis, () -> retry(key, sinceMillis));
-    if (!waits) {
-      deferred.remove(key);
-    }
-    return waits;
-  }
-
-  private void retry(DatabaseKey key, long sinceMillis) {
-    if (!context.clientMemory().replies().defers(sinceMillis, () -> retry(key, sinceMillis))) {
-      tryAgainAt(key, context.clock().millis());
     }
   }
 

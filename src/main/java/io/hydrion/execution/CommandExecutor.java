@@ -4,13 +4,13 @@ import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
-import io.hydrion.protocol.ReplyPostponedException;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
@@ -18,7 +18,6 @@ import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
@@ -64,9 +63,6 @@ public final class CommandExecutor {
   /** When to try again what the interceptor holds. */
   private static final long HELD_MILLIS = 10;
 
-  /** How often a command runs again after it has found no memory. */
-  public static final int REPEATS_MAX = 9;
-
   /** The outcome of a client's command. */
   public enum Outcome {
     /** It has run and replied, or its client is blocked or postponed. */
@@ -76,20 +72,7 @@ public final class CommandExecutor {
     /** Another thread has held its keys for too long; it has not run. */
     BUSY,
     /** It has to wait for {@link StoreRules#takeWanted}; it has not run. */
-    NEEDS_DISK,
-    /** It found no room for {@link Worker#lackingBytes}; it has changed nothing and not replied. */
-    NO_MEMORY
-  }
-
-  /** What has become of a call of a handler. */
-  private enum Handling {
-    RAN,
-    /** The interceptor has kept it from running, so its reply tells of no key. */
-    REFUSED,
-    /** There is neither a reply nor a record; its client repeats it when it is resumed. */
-    POSTPONED,
-    /** There is neither a reply nor a record; it is to be repeated once there is memory. */
-    NO_MEMORY
+    NEEDS_DISK
   }
 
   private final ServerContext context;
@@ -138,11 +121,6 @@ public final class CommandExecutor {
   public void define(CommandDefinition row) {
     handlers[row.command().id()] = decorator.apply(row.command(), row.handler());
     row.subcommands().forEach(this::define);
-  }
-
-  /** See {@link DirectReclaim#makeRoomOnHeap}. */
-  public boolean makeRoomOnHeap(Worker worker, long bytes) {
-    return context.reclaim().get().makeRoomOnHeap(worker, bytes);
   }
 
   /** See {@link DirectReclaim#assist}. */
@@ -242,12 +220,12 @@ public final class CommandExecutor {
       locks.release();
       return Outcome.NEEDS_DISK;
     }
-    Outcome outcome = invoke(worker, request, handlers[command.id()], worker.out(), true);
+    invoke(worker, request, handlers[command.id()], worker.out());
     if (!worker.changes().isEmpty()) {
       locks.release();
       settle(worker);
     }
-    return outcome;
+    return Outcome.DONE;
   }
 
   private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
@@ -257,8 +235,7 @@ public final class CommandExecutor {
       if (refusal == null) {
         LongCommands.Turn turn = longCommands.begin(request);
         if (turn == null) {
-          worker.lackingBytes = request.byteCount();
-          return Outcome.NO_MEMORY;
+          worker.out().error(NoMemoryException.WORK_ERROR);
         }
         worker.setLongTurn(turn);
       } else {
@@ -269,22 +246,18 @@ public final class CommandExecutor {
     if (!locks.holdAll(shards(worker, request), request.hasFlag(CommandFlags.UNDECLARED_KEYS))) {
       return Outcome.BUSY;
     }
-    Outcome outcome;
     try {
       if (serverFlags.restrictions() != restrictions) {
         return Outcome.CHECK_AGAIN;
       } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
         return Outcome.NEEDS_DISK;
-      } else if (request.command().has(CommandFlags.LOCKS_QUEUED | CommandFlags.UNDECLARED_KEYS)
-          && worker.out().postponesUnit()) {
-        return Outcome.DONE;
       }
-      outcome = invoke(worker, request, handlers[request.command().id()], worker.out(), true);
+      invoke(worker, request, handlers[request.command().id()], worker.out());
     } finally {
       locks.release();
     }
     settle(worker);
-    return outcome;
+    return Outcome.DONE;
   }
 
   /**
@@ -318,39 +291,16 @@ public final class CommandExecutor {
     if (missing != 0) {
       worker.locks().holdMore(missing);
     }
-    invokeWithRoom(worker, request, out);
+    if (request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying()) {
+      context.reclaim().get().assistNested(request);
+    }
+    invoke(worker, request, out);
     worker.effects().endNested();
   }
 
-  /** Runs a command whose locks have to stay held, and repeats it after making room. */
-  private void invokeWithRoom(Worker worker, Request request, RespWriter out) {
-    CommandSpec command = request.command();
-    DirectReclaim reclaim = context.reclaim().get();
-    long room = 0;
-    boolean mayRepeat = !worker.isReplaying();
-    for (int failures = 1; ; failures++) {
-      if (command.has(CommandFlags.DENYOOM) && worker.isNested() && !worker.isReplaying()) {
-        reclaim.prepareNested(request);
-      }
-      worker.timer().calling(command);
-      if (invoke(worker, request, handlers[command.id()], out, mayRepeat) == Outcome.DONE) {
-        break;
-      }
-      long lacking = worker.lackingBytes + SlabAllocator.SMALL_MAX;
-      room = nextRoom(room, lacking, failures);
-      mayRepeat =
-          (reclaim.makeRoomNested(request, room)
-                  || (room > lacking && reclaim.makeRoomNested(request, lacking)))
-              && failures < REPEATS_MAX;
-    }
-  }
-
-  /**
-   * How much room to make for a command that has failed so often, and has had some before. The
-   * second failure is mostly a near miss. After that, it needs several allocations at once.
-   */
-  public static long nextRoom(long lastBytes, long lackingBytes, int failures) {
-    return Math.max(lackingBytes, lastBytes + (failures <= 2 ? lastBytes / 4 : lastBytes));
+  private void invoke(Worker worker, Request request, RespWriter out) {
+    worker.timer().calling(request.command());
+    invoke(worker, request, handlers[request.command().id()], out);
   }
 
   /** Publishes what has changed, and serves blocked clients. No lock is held. */
@@ -395,7 +345,7 @@ public final class CommandExecutor {
       worker.timer().restart();
       String refusal = Authorization.refuse(waiter.session, request);
       if (refusal == null) {
-        invokeWithRoom(worker, request, out);
+        invoke(worker, request, out);
       } else {
         out.error(refusal);
       }
@@ -403,7 +353,7 @@ public final class CommandExecutor {
         return null;
       }
       context.waiters().remove(waiter);
-      return takeReply(request, out, false);
+      return takeReply(request, out);
     } finally {
       out.clear();
       request.clear();
@@ -433,7 +383,7 @@ public final class CommandExecutor {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
       invoke(worker, request, handler, out);
-      return request.waits() ? null : takeReply(request, out, false);
+      return request.waits() ? null : takeReply(request, out);
     } finally {
       worker.locks().release();
     }
@@ -447,9 +397,8 @@ public final class CommandExecutor {
         worker.storeRules().prefetch(request);
       }
       awaitAllowed(worker, request);
-      long changes = worker.stats().dirty;
-      invokeWithRoom(worker, request, worker.out());
-      return takeReply(request, worker.out(), worker.stats().dirty != changes);
+      invoke(worker, request, worker.out());
+      return takeReply(request, worker.out());
     } finally {
       LogTags.swap(outer);
       worker.locks().release();
@@ -457,18 +406,8 @@ public final class CommandExecutor {
   }
 
   /** Closes the client if the heap has no room for a copy. */
-  private OwnedBytes takeReply(Request request, RespWriter out, boolean isOfWritingScript) {
+  private static OwnedBytes takeReply(Request request, RespWriter out) {
     OwnedBytes reply = out.tryDetach();
-    if (reply == null) {
-      boolean unused =
-          context
-              .reclaim()
-              .get()
-              .makeRoomForResult(
-                  request, out.length() + (long) SlabAllocator.SMALL_MAX, isOfWritingScript);
-      request.worker().effects().append(); // the evictions
-      reply = out.tryDetach();
-    }
     if (reply == null) {
       LOG.warn("Closing client {}: no room for its reply", request.session().address());
       request.session().output().close(true);
@@ -526,81 +465,42 @@ public final class CommandExecutor {
 
   /** Runs one command of a batch, whose locks are held. */
   public void runLocked(Worker worker, Request request) {
-    worker.timer().calling(request.command());
-    invoke(worker, request, handlers[request.command().id()], worker.out());
+    invoke(worker, request, worker.out());
   }
 
   /**
    * Replays a command of an append log, only for its effects on keys.
    *
-   * @throws StoreFullException when the heap has no room for them
+   * @throws NoMemoryException when the heap has no room for them
    */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
     if (stores.isReopened(request.db().index()) && !request.isGlobal()) {
       return;
     }
-    context.reclaim().get().keepUpWithReplay(worker);
-    long room = 0;
-    for (int failures = 0; ; failures++) {
-      long lacking = tryReplay(worker, request, failures < REPEATS_MAX);
-      if (lacking == 0) {
-        return;
-      }
-      room = nextRoom(room, lacking, failures + 1);
-      boolean unused = makeRoomOnHeap(worker, room) || makeRoomOnHeap(worker, lacking);
-    }
-  }
-
-  /** Returns 0 when the command has run, else how many bytes it has found no room for. */
-  private long tryReplay(Worker worker, Request request, boolean mayRepeat) throws IOException {
-    long changes = worker.stats().dirty;
+    context.reclaim().get().assist(worker, request.byteCount());
     worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
       if (stores.isUsed()) {
         worker.storeRules().begin(request);
       }
-      if (mayRepeat && slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
-        request.requireHeadroom();
+      if (slabs.isFull() && request.command().has(CommandFlags.DENYOOM)) {
+        throw NoMemoryException.forData(request.byteCount());
       }
       handlers[request.command().id()].handle(request, worker.out());
       if (stores.isUsed()) {
         worker.storeRules().finish(request);
         worker.storeRules().demote(request);
       }
-    } catch (StoreFullException e) {
-      if (!mayRepeat || !isRepeatable(request, e.bytes(), changes)) {
-        throw e;
-      }
-      return e.bytes() + 2 * request.db().draftedBytes() + SlabAllocator.SMALL_MAX;
     } catch (TierException e) {
       throw new IOException(e.getMessage(), e);
     } catch (CommandError e) {
       worker.out().error(e.getMessage());
     } finally {
-      request.db().closeDrafts();
+      request.finish();
       worker.locks().release();
       worker.changes().clear();
     }
-    return 0;
-  }
-
-  /**
-   * Whether a command that found no room has changed nothing. A large allocation is its first
-   * change, and a draft precedes that. A small one may follow uncounted others.
-   *
-   * @param changes the worker's count of changes before the command
-   */
-  private static boolean isRepeatable(Request request, long lackingBytes, long changes) {
-    return (lackingBytes > SlabAllocator.SMALL_MAX || request.db().hasDraft())
-        && request.worker().stats().dirty == changes
-        && isRepeatable(request.command());
-  }
-
-  /** Not so are those that run other writes, or change what no counter shows. */
-  private static boolean isRepeatable(CommandSpec command) {
-    return command.has(CommandFlags.WRITE | CommandFlags.DENYOOM | CommandFlags.READONLY)
-        || (command.has(CommandFlags.PUBSUB) && command.has(CommandFlags.MAY_REPLICATE));
   }
 
   /**
@@ -625,12 +525,6 @@ public final class CommandExecutor {
 
   /** Runs a handler whose locks are held, logs its effects, counts and times it. */
   private void invoke(Worker worker, Request request, CommandHandler handler, RespWriter out) {
-    Outcome unused = invoke(worker, request, handler, out, false);
-  }
-
-  /** As above; {@code mayRepeat} if the caller can deal with {@link Outcome#NO_MEMORY}. */
-  private Outcome invoke(
-      Worker worker, Request request, CommandHandler handler, RespWriter out, boolean mayRepeat) {
     CommandSpec command = request.command();
     long written = out.drained() + out.length();
     out.forgetErrors();
@@ -638,17 +532,8 @@ public final class CommandExecutor {
     Effects effects = worker.effects();
     effects.begin();
     long changes = worker.stats().dirty;
-    Handling handling = handle(request, handler, out, effects, mayRepeat);
-    if (handling == Handling.NO_MEMORY || handling == Handling.POSTPONED) {
-      if (stores.isUsed()) {
-        worker.storeRules().finish(request);
-      }
-      if (!worker.isNested()) {
-        effects.append(); // keys that it found expired
-      }
-      return handling == Handling.POSTPONED ? Outcome.DONE : Outcome.NO_MEMORY;
-    }
-    if (tracking.isActive() && handling == Handling.RAN) {
+    boolean hasRun = handle(request, handler, out, effects);
+    if (tracking.isActive() && hasRun) {
       track(request);
     }
     if (effects.hasSource() && !worker.isNested()) {
@@ -671,7 +556,7 @@ public final class CommandExecutor {
         && !request.session().isPrimary()) {
       localExpiries.track(request);
     }
-    if (serverFlags.holdsReplies() && !worker.isNested() && handling == Handling.RAN) {
+    if (serverFlags.holdsReplies() && !worker.isNested() && hasRun) {
       hold(worker, request, out, written, worker.stats().dirty != changes);
     }
     boolean failed = out.takeErrors();
@@ -682,7 +567,7 @@ public final class CommandExecutor {
     if (request.waits()) {
       worker.timer().waits(command, isRetry);
       beginWaiting(worker, request);
-      return Outcome.DONE;
+      return;
     }
     if (failed) {
       worker.stats().failed[command.id()]++;
@@ -692,7 +577,6 @@ public final class CommandExecutor {
     if (elapsed != CommandTimer.IN_RUN) {
       observe(worker, request, elapsed, replied);
     }
-    return Outcome.DONE;
   }
 
   /** Records the keys that the client may cache from the reply. */
@@ -750,9 +634,12 @@ public final class CommandExecutor {
     }
   }
 
-  /** Runs a handler; whatever fails in it, there is a reply and a record that can be replayed. */
-  private Handling handle(
-      Request request, CommandHandler handler, RespWriter out, Effects effects, boolean mayRepeat) {
+  /**
+   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
+   *
+   * @return false when the interceptor has kept it from running, so that its reply tells of no key
+   */
+  private boolean handle(Request request, CommandHandler handler, RespWriter out, Effects effects) {
     long changes = request.worker().stats().dirty;
     int length = out.length();
     long drained = out.beginReply();
@@ -764,21 +651,7 @@ public final class CommandExecutor {
         if (stores.isUsed()) {
           request.worker().storeRules().begin(request);
         }
-        request.requireRoomForNames();
-        if (request.worker().isNested() && request.command().has(CommandFlags.DENYOOM)) {
-          request.requireHeapWithinLimit();
-        }
-        if (request.isCalledByScript()
-            && request.worker().changes().isFull()
-            && !request.isReplaying()) {
-          throw new CommandError("OOM there is no room for more messages in one script");
-        }
-        // A step after background work checks for itself: it cannot be repeated from here.
-        if (slabs.isStarved()
-            && request.command().has(CommandFlags.DENYOOM)
-            && handler == handlers[request.command().id()]) {
-          request.requireHeadroom();
-        }
+        request.checkMemory();
         if (request.command().has(CommandFlags.WRITE)) {
           write(request, handler, out, effects);
         } else if (current != null
@@ -796,44 +669,31 @@ public final class CommandExecutor {
         }
       } else {
         refuse(request, refusal, out);
-        return Handling.REFUSED;
+        return false;
       }
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       effects.dropUnfinished();
-      if (mayRepeat && isRepeatable(request, e.bytes(), changes) && out.drained() == drained) {
-        out.truncate(length);
-        request.worker().lackingBytes = e.bytes() + 2 * request.db().draftedBytes();
-        return Handling.NO_MEMORY;
-      }
+
       if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
         effects.failedHalfWay();
       }
-      replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
+      replaceReply(session, out, length, drained, Errors.of(e));
     } catch (CommandError e) {
       replaceReply(session, out, length, drained, e.getMessage());
     } catch (TierException e) {
       effects.dropUnfinished();
       replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
-    } catch (ReplyPostponedException e) {
-      effects.dropUnfinished();
-      out.truncate(length);
-      return Handling.POSTPONED;
+
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);
       boolean hasDoneNothing =
-          e.bytes() > 0
-              && out.drained() == drained
+          out.drained() == drained
               && (request.command().has(CommandFlags.READONLY)
                   || (request.command().has(CommandFlags.WRITE)
                       && request.worker().stats().dirty == changes));
-      if (mayRepeat && hasDoneNothing && e.isWorthRetrying()) {
-        request.worker().lackingBytes = e.bytes();
-        return Handling.NO_MEMORY;
-      } else if (request.worker().isCalledByScript()) {
-        out.error("OOM there is no room for the reply to the script's command");
-      } else if (hasDoneNothing) {
-        out.error("OOM there is no room for the reply");
+      if (hasDoneNothing || request.worker().isCalledByScript()) {
+        out.error(NoMemoryException.WORK_ERROR);
       } else {
         session.closeAfterReply();
       }
@@ -844,9 +704,9 @@ public final class CommandExecutor {
           "ERR internal error in '" + request.command().fullName() + "', see the server's log";
       replaceReply(session, out, length, drained, text);
     } finally {
-      request.db().closeDrafts();
+      request.finish();
     }
-    return Handling.RAN;
+    return true;
   }
 
   /** Runs a write to its end, even without room for its reply: half of one could not be logged. */
@@ -856,17 +716,11 @@ public final class CommandExecutor {
     }
     boolean hasOverflowed;
     out.deferOverflow();
-    // A command with one value stores all or nothing.
-    long bytes = request.argc() > 3 ? request.byteCount() : 0;
-    if (bytes > SlabAllocator.SMALL_MAX) {
-      slabs.promise(bytes);
-    }
+
     try {
       handler.handle(request, out);
     } finally {
-      if (bytes > SlabAllocator.SMALL_MAX) {
-        slabs.promise(-bytes);
-      }
+
       hasOverflowed = out.endDeferral();
     }
     if (hasOverflowed) {

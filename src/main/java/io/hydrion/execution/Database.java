@@ -7,9 +7,12 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.KeyspaceEvents;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.LargeArgument;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.Session;
@@ -26,7 +29,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.arena.Arena;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
@@ -41,8 +44,10 @@ import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.tracking.Cause;
 import io.hydrion.tracking.Tracker;
 import io.hydrion.tracking.Tracking;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.NameBatch;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -349,9 +354,46 @@ public final class Database implements AggregateValue.Owner {
         len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(value, off, len) ? Encoding.INT : Encoding.RAW;
     ValueType old = typeOf(entry);
     store(entry, encoding, len, expireAt, false);
-    System.arraycopy(value, off, entry.bytes(), entry.valueOffset(), len);
+    Buffers.copy(value, off, entry.bytes(), entry.valueOffset(), len);
     signalOverwritten(entry, old);
     changedValue(entry);
+  }
+
+  /** Sets a key to an argument of the running command. A large one is not copied. */
+  public void setString(Entry entry, int argument, long expireAt) {
+    int length = request.length(argument);
+    if (length < Arena.SHARED_MIN
+        || !(request.largeArgument(argument) instanceof LargeArgument large)) {
+      setString(entry, request.bytes(argument), request.offset(argument), length, expireAt);
+      return;
+    }
+    ValueType old = typeOf(entry);
+    partition(entry)
+        .offering(
+            large.span(),
+            large.offset(),
+            length,
+            () -> store(entry, Encoding.RAW, length, expireAt, false));
+    if (entry.bytes() != large.span().buffer() || entry.valueOffset() != large.offset()) {
+      Buffers.copy(large.bytes(), 0, entry.bytes(), entry.valueOffset(), length);
+    }
+    signalOverwritten(entry, old);
+    changedValue(entry);
+  }
+
+  /** Replies with a range of a key's string. A large one is sent from where it is stored. */
+  public void reply(Entry entry, int from, int length, RespWriter out) {
+    if (length < Arena.SHARED_MIN) {
+      out.bulk(entry.bytes(), entry.valueOffset() + from, length);
+    } else {
+      out.bulk(
+          entry.bytes(), entry.valueOffset() + from, length, partition(entry).shareableSpan(entry));
+    }
+  }
+
+  /** As above, with all of it. */
+  public void reply(Entry entry, RespWriter out) {
+    reply(entry, 0, entry.valueLength(), out);
   }
 
   /**
@@ -384,7 +426,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Whether a large value of this size would evict all keys, and then itself. */
   public boolean wouldEmptyTheCache(long bytes) {
-    return bytes > SlabAllocator.SMALL_MAX
+    return bytes > Heap.UNCHECKED_MAX
         && bytes > worker.context().budget().limit()
         && policy().scope() != EvictionPolicy.Scope.NONE
         && !request.isReplaying()
@@ -393,10 +435,10 @@ public final class Database implements AggregateValue.Owner {
 
   /** Sets a key to a string with a media type. */
   public void setTyped(
-      Entry entry, byte[] value, int off, int len, byte[] contentType, long expireAt) {
+      Entry entry, ByteBuffer value, int off, int len, byte[] contentType, long expireAt) {
     ValueType old = typeOf(entry);
     partition(entry).storeTyped(entry, len, contentType, expireAt, beforeStore(entry), false);
-    System.arraycopy(value, off, entry.bytes(), entry.valueOffset(), len);
+    Buffers.copy(value, off, entry.bytes(), entry.valueOffset(), len);
     signalStored(entry, old);
   }
 
@@ -404,7 +446,7 @@ public final class Database implements AggregateValue.Owner {
   public void setInteger(Entry entry, long value) {
     int length = Bytes.decimalLength(value);
     store(entry, Encoding.INT, length, entry.exists() ? entry.expireAt() : Partition.NEVER, false);
-    Bytes.putDecimal(entry.bytes(), entry.valueOffset(), value);
+    Buffers.putDecimal(entry.bytes(), entry.valueOffset(), value);
     changedValue(entry);
   }
 
@@ -543,11 +585,11 @@ public final class Database implements AggregateValue.Owner {
     return hash;
   }
 
-  private void fieldExpires(byte[] a, int off, int len) {
+  private void fieldExpires(ByteBuffer a, int off, int len) {
     if (flags.notifiesFields() && expiredNameBytes != NO_ROOM) {
       expiredNameBytes += NameBatch.bytesOf(len);
-      if (hasRoomForEvent(expiredNameBytes)) {
-        expiredNames.add(Bytes.copy(a, off, len));
+      if (mayPublish(expiredNameBytes)) {
+        expiredNames.add(Buffers.copy(a, off, len));
       } else {
         expiredNameBytes = NO_ROOM;
         expiredNames.clear();
@@ -655,15 +697,6 @@ public final class Database implements AggregateValue.Owner {
     return drafts.getLast();
   }
 
-  boolean hasDraft() {
-    return !drafts.isEmpty();
-  }
-
-  /** The memory of the values under construction, in bytes. */
-  long draftedBytes() {
-    return drafts.stream().mapToLong(draft -> draft.partition().reservedBytes()).sum();
-  }
-
   void closeDrafts() {
     while (!drafts.isEmpty()) {
       drafts.removeLast().close();
@@ -686,7 +719,7 @@ public final class Database implements AggregateValue.Owner {
    * Replaces a key's value with that of a draft, which is consumed, and signals the changes with an
    * event of the value's type.
    *
-   * @throws StoreFullException when there is no room; the key keeps its old value
+   * @throws NoMemoryException when there is no room; the key keeps its old value
    */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt, String event, long changes) {
     ValueType old = typeOf(to);
@@ -715,9 +748,10 @@ public final class Database implements AggregateValue.Owner {
   public void changesField(int argument) {
     if (flags.notifiesFields() && changedNameBytes != NO_ROOM) {
       changedNameBytes += request.length(argument);
-      if (hasRoomForEvent(changedNameBytes)) {
+      if (mayPublish(changedNameBytes)) {
         changedNames.add(
-            Bytes.copy(request.bytes(), request.offset(argument), request.length(argument)));
+            Bytes.copy(
+                request.bytes(argument), request.offset(argument), request.length(argument)));
       } else {
         changedNameBytes = NO_ROOM;
         changedNames.clear();
@@ -768,7 +802,7 @@ public final class Database implements AggregateValue.Owner {
       if (!peek(entry)) {
         return 1;
       }
-    } catch (TierException | StoreFullException e) {
+    } catch (TierException | NoMemoryException e) {
       return 1; // it is tried again, and must not keep other keys from expiring
     }
     HashValue fields = hash(entry);
@@ -939,25 +973,28 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void notifyEvent(Entry entry, int eventClass, String event) {
-    if ((flags.notifiedClasses() & eventClass) != 0 && hasRoomForEvent(entry.keyLength())) {
+    if ((flags.notifiedClasses() & eventClass) != 0 && mayPublish(entry.keyLength())) {
       worker
           .changes()
           .add(new PostCommandTasks.Event(eventClass, event, index, entry.copyKey(), List.of()));
     }
   }
 
-  private boolean hasRoomForEvent(long nameBytes) {
-    boolean hasRoom = Request.hasRoomForName(nameBytes) && !worker.changes().isOverflowing();
-    if (!hasRoom && worker.changes().recordDropped()) {
-      LOG.warn("Keyspace events are not published: no room for a name of {} bytes", nameBytes);
+  private boolean mayPublish(long nameBytes) {
+    boolean fits =
+        !worker.changes().isFull()
+            && (nameBytes <= Heap.UNCHECKED_MAX
+                || nameBytes <= worker.context().budget().work().limit() / 8);
+    if (!fits && worker.changes().recordDropped()) {
+      LOG.warn("Keyspace events are not published: work-memory is too small for them");
     }
-    return hasRoom;
+    return fits;
   }
 
   /** Publishes an event of a hash with the names of its fields. */
   private void notifyEvent(Entry entry, String event, List<byte[]> fields) {
     if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0
-        && hasRoomForEvent(entry.keyLength() + PostCommandTasks.length(fields))) {
+        && mayPublish(entry.keyLength() + PostCommandTasks.length(fields))) {
       List<byte[]> names = List.copyOf(fields);
       worker
           .changes()

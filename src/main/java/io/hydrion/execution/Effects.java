@@ -7,18 +7,22 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Reservation;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The effects of one thread's commands on keys, as deterministic commands that can be replayed at
@@ -31,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
  *
- * <p>A record is bounded by the heap. Room for a command's effects is {@linkplain #prepare
- * reserved} before it runs. If a record still outgrows the heap, it is dropped whole, and the
+ * <p>A record is bounded by work-memory. Room for a command's effects is {@linkplain #prepare
+ * reserved} before it runs. If a record still outgrows the memory, it is dropped whole, and the
  * journal gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
  */
 public final class Effects {
@@ -44,27 +48,11 @@ public final class Effects {
   /** Room for the small arguments after a large one, and for the journal's tail. */
   private static final int OPTIONS_BYTES = 256;
 
-  /** Smaller arrays come from the heap's reserve: each thread has one record at most. */
-  private static final int UNCHECKED_MAX = SlabAllocator.SMALL_MAX;
-
-  /** A record may take a third of the heap, as the requests of clients may, and its framing. */
-  private static final long RECORD_MAX =
-      Math.min(Heap.capacity() / 3 + UNCHECKED_MAX, Integer.MAX_VALUE - 128);
-
-  /** No key is evicted for the record of a script beyond this, or it could empty the cache. */
-  private static final long EVICTING_MAX = Heap.capacity() / 32;
-
-  /** A server with the same heap needs room for so many copies of a record to load it. */
-  private static final int LOADING_COPIES = 2;
-
-  /** The same for a replica, which also queues its commands and logs them. */
-  private static final int REPLICA_COPIES = 4;
-
-  private static final String NO_ROOM =
-      "OOM there is no room for more changes in one script or transaction";
+  private static final long RECORD_MAX = Integer.MAX_VALUE - 128;
 
   private final Journal journal;
-  private final SlabAllocator slabs;
+  private final WorkMemory work;
+  private final Reservation reservation;
   private final Settings settings;
   private final Stores stores;
   private final boolean isRenaming;
@@ -89,6 +77,11 @@ public final class Effects {
 
   /** The worker's own array, while {@link #bytes} is a larger one from the pool. */
   private byte[] kept = bytes;
+
+  /**
+   * The large arguments that belong between these bytes. They end with their command, as it does.
+   */
+  private final Inserts inserts = new Inserts();
 
   private int length = Journal.HEAD;
   private int partStart = Journal.HEAD;
@@ -123,7 +116,8 @@ public final class Effects {
    */
   Effects(ServerContext context, boolean never) {
     journal = context.journal();
-    slabs = context.keyspace().slabs();
+    work = context.budget().work();
+    reservation = work.reservation(MemoryBudget.Part.LOG);
     settings = context.settings();
     stores = context.keyspace().stores();
     isRenaming = context.commands().isRenaming();
@@ -158,6 +152,7 @@ public final class Effects {
   }
 
   private void endPart() {
+    flatten();
     if (commands > 0 && !isLost) {
       parts.add(new Part(partStart, length, commands, firstDatabase, database, partTargets));
       commands = 0;
@@ -168,51 +163,36 @@ public final class Effects {
   /**
    * Reserves room for the effects of a write that is about to run. A client's deletion goes on
    * without, since it may be what frees the memory. So does a command that runs alone: it logs
-   * other bytes than it was sent, after a wait, and makes room for them itself.
+   * other bytes than it was sent, after a wait, and reserves for them itself.
    *
-   * @throws StoreFullException if evicting keys may help
-   * @throws CommandError if it may not
+   * @throws NoMemoryException when there is none
    */
   void prepare(Request request) {
     long most = request.byteCount() + (long) NUMBER_MAX * request.argc() + OPTIONS_BYTES;
-    if (length + most <= UNCHECKED_MAX
-        || request.isReplaying()
-        || request.hasFlag(CommandFlags.NO_MULTI)) {
-      return;
-    }
-    long needed = request.respLength();
-    long capacity = capacityFor(needed + OPTIONS_BYTES);
-    if (request.isCalledByScript() && length > needed) { // it could grow without end
-      capacity *= journal.hasReaders() ? REPLICA_COPIES : LOADING_COPIES;
-    }
-    if (!isKept
-        || isLost
-        || hasRoom(needed + OPTIONS_BYTES)
-        || (hasHeapFor(capacity) && tryReserve(needed))) {
-      return;
-    }
-    boolean mayEvict = request.command().has(CommandFlags.DENYOOM);
-    if (request.worker().isNested()
-        && (!mayEvict
-            || length + needed > RECORD_MAX
-            || (request.isCalledByScript() && length > EVICTING_MAX))) {
-      throw new CommandError(NO_ROOM);
-    } else if (mayEvict) {
-      throw StoreFullException.beforeChanges(capacity);
+    if (length + most > Heap.UNCHECKED_MAX
+        && !request.isReplaying()
+        && !request.hasFlag(CommandFlags.NO_MULTI)
+        && (request.command().has(CommandFlags.DENYOOM) || request.isNested())
+        && !reserveFor(request)) {
+      throw NoMemoryException.forWork(most);
     }
   }
 
-  private boolean hasHeapFor(long room) {
-    if (Heap.hasReserveFor(room)) {
-      return true;
+  /**
+   * A request that has waited for its admission is not refused for what others have taken since.
+   */
+  private boolean reserveFor(Request request) {
+    long more = request.respLength() + OPTIONS_BYTES;
+    for (int i = 1; i < request.argc(); i++) {
+      more -= request.largeArgument(i) == null ? 0 : request.length(i);
     }
-    slabs.releaseEmpty(); // keys may have been evicted for it
-    return Heap.hasReserveFor(room);
+    boolean isAdmitted = !request.isNested() && more <= work.max() / 2;
+    return !isKept || isLost || hasRoom(more) || grow(more, !isAdmitted);
   }
 
-  /** Makes room for further effects of about this many bytes; false when there is none. */
+  /** Reserves room for further effects of about this many bytes; false when there is none. */
   public boolean tryReserve(long more) {
-    return !isKept || isLost || hasRoom(more + OPTIONS_BYTES) || grow(more + OPTIONS_BYTES);
+    return !isKept || isLost || hasRoom(more + OPTIONS_BYTES) || grow(more + OPTIONS_BYTES, true);
   }
 
   /** Drops these and all later effects: the server is closing amid a command. */
@@ -253,7 +233,7 @@ public final class Effects {
   }
 
   /** Logs the removal of an expired hash field. */
-  void deletedField(int inDatabase, Entry hash, byte[] a, int off, int len) {
+  void deletedField(int inDatabase, Entry hash, ByteBuffer a, int off, int len) {
     if (isKept) {
       begin(inDatabase, 3)
           .word("HDEL")
@@ -284,6 +264,7 @@ public final class Effects {
       missing = 0;
       commands--;
       length = commandStart;
+      inserts.truncate(length);
       isNamed = false;
     }
   }
@@ -328,7 +309,7 @@ public final class Effects {
       RespWriter command = new RespWriter();
       command.array(request.argc());
       for (int i = 0; i < request.argc(); i++) {
-        command.bulk(request.bytes(), request.offset(i), request.length(i));
+        command.bulk(request.buffer(i), request.offset(i), request.length(i));
       }
       journal.propagateToReplicas(command.toBytes());
     }
@@ -408,9 +389,41 @@ public final class Effects {
     return this;
   }
 
-  /** Adds an argument of the current command. */
+  /** Adds an argument of the current command. A large one is not copied. */
   public Effects argument(Arguments arguments, int i) {
-    return bytes(arguments.bytes(), arguments.offset(i), arguments.length(i));
+    if (isKept
+        && arguments instanceof Request request
+        && request.largeArgument(i) instanceof LargeArgument large
+        && mayInsert(arguments.length(i))) {
+      missing--;
+      if (reserve(NUMBER_MAX)) {
+        putCount('$', arguments.length(i));
+        inserts.add(length, large.bytes(), large.span());
+        putLineEnd();
+      }
+      return this;
+    }
+    return bytes(arguments.buffer(i), arguments.offset(i), arguments.length(i));
+  }
+
+  /** Parts are copied around, and a record's length is an int. */
+  private boolean mayInsert(int more) {
+    return parts.isEmpty() && length + inserts.length() + more < RECORD_MAX / 2;
+  }
+
+  /** Copies the inserts into the array. */
+  private void flatten() {
+    int inserted = (int) inserts.length();
+    if (inserted > 0 && reserve(inserted)) {
+      List<ByteBuffer> pieces = inserts.pieces(bytes, 0, length);
+      length += inserted;
+      int end = length;
+      for (ByteBuffer piece : pieces.reversed()) {
+        end -= piece.remaining();
+        Buffers.copy(piece, piece.position(), bytes, end, piece.remaining());
+      }
+      inserts.truncate(0);
+    }
   }
 
   /** Adds arguments of the current command. */
@@ -434,6 +447,15 @@ public final class Effects {
     return this;
   }
 
+  public Effects bytes(ByteBuffer a, int off, int len) {
+    if (isKept && beginArgument(len)) {
+      Buffers.copy(a, off, bytes, length, len);
+      length += len;
+      putLineEnd();
+    }
+    return this;
+  }
+
   private boolean beginArgument(int len) {
     missing--;
     if (!reserve((long) NUMBER_MAX + len)) {
@@ -445,7 +467,7 @@ public final class Effects {
 
   /** Makes room for this many bytes, or loses the record; false when they cannot be written. */
   private boolean reserve(long more) {
-    if (hasRoom(more) || (!isLost && grow(more))) {
+    if (hasRoom(more) || (!isLost && grow(more, false))) {
       return true;
     }
     lose();
@@ -467,28 +489,28 @@ public final class Effects {
     return Math.max(wanted, Math.min(bytes.length * 3L / 2, RECORD_MAX));
   }
 
-  private boolean grow(long more) {
+  /**
+   * @param mayFail false: it may take more than work-memory has free
+   */
+  private boolean grow(long more, boolean mayFail) {
     long capacity = capacityFor(more);
-    byte[] larger = capacity > RECORD_MAX ? null : allocate((int) capacity);
-    if (larger == null) {
+    if (capacity <= KEPT_MAX) {
+      kept = Arrays.copyOf(bytes, (int) capacity);
+      bytes = kept;
+      return true;
+    } else if (!mayFail || capacity <= Heap.UNCHECKED_MAX) {
+      reservation.add(capacity);
+    } else if (!reservation.tryGrow(capacity)) {
       return false;
     }
-    System.arraycopy(bytes, 0, larger, 0, length);
-    BufferPool.release(takePooled());
-    if (capacity <= KEPT_MAX) {
-      kept = larger;
-    } else {
-      journal.countPending(larger.length);
+    byte[] larger = capacity > RECORD_MAX ? null : BufferPool.tryTake((int) capacity);
+    reservation.add((larger == null ? 0 : larger.length) - capacity);
+    if (larger != null) {
+      System.arraycopy(bytes, 0, larger, 0, length);
+      BufferPool.release(takePooled());
+      bytes = larger;
     }
-    bytes = larger;
-    return true;
-  }
-
-  private byte @Nullable [] allocate(int capacity) {
-    if (capacity <= UNCHECKED_MAX) {
-      return capacity <= KEPT_MAX ? new byte[capacity] : BufferPool.take(capacity);
-    }
-    return BufferPool.tryTake(capacity);
+    return larger != null;
   }
 
   /** Returns to the worker's own array; gives the pool's one to the caller, or an empty one. */
@@ -497,7 +519,7 @@ public final class Effects {
     if (pooled == kept) {
       return Bytes.EMPTY;
     }
-    journal.countPending(-pooled.length);
+    reservation.add(-pooled.length);
     bytes = kept;
     return pooled;
   }
@@ -625,7 +647,7 @@ public final class Effects {
       byte[] a = bytes;
       boolean isPooled = takePooled().length > 0;
       int len = length - Journal.HEAD;
-      long end = journal.append(a, len, isPooled, isGroup, firstDatabase, database, to);
+      long end = journal.append(a, len, inserts, isPooled, isGroup, firstDatabase, database, to);
       if (isAwaited && (to & Journal.LOG) != 0) {
         position = end;
       }
@@ -643,6 +665,7 @@ public final class Effects {
 
   private void clear() {
     parts.clear();
+    inserts.truncate(0);
     length = Journal.HEAD;
     partStart = Journal.HEAD;
     commandStart = Journal.HEAD;

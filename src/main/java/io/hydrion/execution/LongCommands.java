@@ -1,11 +1,11 @@
 package io.hydrion.execution;
 
 import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
@@ -74,7 +74,6 @@ public final class LongCommands {
     private final Session session;
     private final boolean reaches;
     private final List<QueuedCommand> commands = new ArrayList<>();
-    private final long sinceMillis = context.clock().monotonicMillis();
 
     private Turn(Session session, boolean reaches) {
       this.session = session;
@@ -91,7 +90,7 @@ public final class LongCommands {
               && request.hasFlag(CommandFlags.UNDECLARED_KEYS) == reaches;
       try {
         return fits && commands.add(request.queue());
-      } catch (StoreFullException e) {
+      } catch (NoMemoryException e) {
         return false;
       }
     }
@@ -116,9 +115,7 @@ public final class LongCommands {
   }
 
   private void run(Turn turn) {
-    if (turn.session.output().defersReply(turn.sinceMillis, turn::start)) {
-      return;
-    }
+
     try {
       runAll(turn);
     } catch (RuntimeException e) { // its client would wait for ever

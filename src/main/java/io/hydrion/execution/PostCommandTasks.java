@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
 import java.nio.ByteBuffer;
@@ -36,11 +36,16 @@ public final class PostCommandTasks {
   /** About what a notice takes besides its texts. */
   private static final int NOTICE_BYTES = 80;
 
+  private final WorkMemory work;
   private final List<Notice> notices = new ArrayList<>();
   private final Deque<DatabaseKey> ready = new ArrayDeque<>();
 
   private long bytes;
   private boolean hasDropped;
+
+  public PostCommandTasks(WorkMemory work) {
+    this.work = work;
+  }
 
   void add(Notice notice) {
     notices.add(notice);
@@ -61,15 +66,9 @@ public final class PostCommandTasks {
     return sum;
   }
 
-  /** Whether a script has so much to publish that it must not go on. */
+  /** Whether so much waits to be published that a script must stop, and events are dropped. */
   boolean isFull() {
-    return bytes > SlabAllocator.SMALL_MAX
-        && (bytes > Heap.capacity() / 3 || !Heap.hasRoomFor(SlabAllocator.SMALL_MAX));
-  }
-
-  /** Whether so much waits to be published that one more event might overflow the heap. */
-  boolean isOverflowing() {
-    return bytes > Heap.uncheckedMax() / 2 && (hasDropped || Heap.isExhausted());
+    return bytes > Heap.UNCHECKED_MAX && bytes > work.available();
   }
 
   /** Records that an event has been dropped; true for the first of its command. */

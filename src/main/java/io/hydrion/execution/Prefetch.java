@@ -53,6 +53,11 @@ public final class Prefetch {
     return hashes;
   }
 
+  /** Only finds the first command of a batch, whose arguments need not be in these bytes. */
+  public void findFirst(CommandBatch batch, byte[] a) {
+    commands[0] = table.find(a, batch.offsets()[0], batch.lengths()[0]);
+  }
+
   /** Scans a batch of commands in these bytes. */
   public void prepare(CommandBatch batch, int database, byte[] a) {
     int[] offsets = batch.offsets();

@@ -6,12 +6,17 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.KeyFinder;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Reservation;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.LargeArgument;
+import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.BlockedClient;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.InternalSession;
 import io.hydrion.session.PubSub;
@@ -21,9 +26,8 @@ import io.hydrion.session.Transaction;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.time.Clock;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
@@ -37,11 +41,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,19 +54,31 @@ public final class Request implements Arguments {
   /** The maximum length of a subcommand's name. */
   private static final int NAME_MAX = 128;
 
-  private static final int POOLED_COPY_MIN = 256 * 1024;
+  /** A command may use this much without asking: each thread runs only one. */
+  private static final int UNRESERVED_MAX = 256 * 1024;
 
-  private static final int NAME_COPIES = 6;
+  /** Most commands arrive in the same short array. */
+  private static final int VIEW_KEPT_MAX = 64 * 1024;
 
-  /** A full server has to read and delete any number of keys or members of up to this length. */
-  private static final int USUAL_NAME_MAX = 1024;
+  /** Requests up to this size may always wait: they take no more than their clients do anyway. */
+  private static final int WAITING_FREE = 4096;
 
   private static final int UNKNOWN = -1;
 
   private final Worker worker;
   private final Entry[] entries = {new Entry(), new Entry(), new Entry()};
   private final Database database;
+  private final Reservation reservation;
+  private long neededBytes;
+  private long handedOverBytes;
   private byte[] bytes = Bytes.EMPTY;
+
+  /** The same bytes, as the store takes them. */
+  private ByteBuffer view = Buffers.EMPTY;
+
+  private byte[] viewed = Bytes.EMPTY;
+  private @Nullable Detached detached;
+
   private int[] offsets = {};
   private int[] lengths = {};
   private int[] slots = {};
@@ -96,6 +110,7 @@ public final class Request implements Arguments {
   Request(Worker worker) {
     this.worker = worker;
     database = new Database(this, worker);
+    reservation = worker.context().budget().work().reservation(MemoryBudget.Part.COMMANDS);
     command = CommandDefinition.NONE;
     session = InternalSession.SESSION;
   }
@@ -138,6 +153,7 @@ public final class Request implements Arguments {
     if (lengths != argLengths) {
       lengths = argLengths;
     }
+    forgetDetached();
     first = at;
     argc = n;
     hashed = false;
@@ -174,6 +190,23 @@ public final class Request implements Arguments {
     hashed = command.firstKey() > 0 && !command.has(CommandFlags.MOVABLEKEYS);
   }
 
+  /** Adds the detached arguments of a command that is alone in its batch. */
+  public void pointDetached(RespDecoder decoder) {
+    detached = new Detached(decoder);
+    for (int i = 1; i < argc; i++) {
+      if (largeArgument(i) != null) {
+        offsets[first + i] = 0;
+      }
+    }
+  }
+
+  /** They are about to be released. */
+  public void forgetDetached() {
+    if (detached != null) {
+      detached = null;
+    }
+  }
+
   /** The flags of this call; for EXEC also those of all queued commands. */
   public int flags() {
     int known = flags;
@@ -199,6 +232,11 @@ public final class Request implements Arguments {
    */
   void clear() {
     bytes = Bytes.EMPTY;
+    forgetDetached();
+    if (viewed.length > VIEW_KEPT_MAX) {
+      viewed = Bytes.EMPTY;
+      view = Buffers.EMPTY;
+    }
     forgetWait();
     for (Entry entry : entries) {
       entry.clear();
@@ -409,17 +447,18 @@ public final class Request implements Arguments {
   /**
    * An argument as a message for {@link #publish}. It is copied only if it has to wait.
    *
-   * @throws StoreFullException when the heap has no room for that
+   * @throws NoMemoryException when the heap has no room for that
    */
   public ByteBuffer message(int i) {
     if (!worker.isNested()) {
-      return ByteBuffer.wrap(bytes, offset(i), length(i));
+      return ByteBuffer.wrap(bytes(i), offset(i), length(i));
     }
+    reserve(length(i));
     byte[] copy = BufferPool.tryTakeTight(length(i));
     if (copy == null) {
-      throw StoreFullException.beforeChanges(length(i));
+      throw NoMemoryException.forWork(length(i));
     }
-    return ByteBuffer.wrap(copy).put(bytes, offset(i), length(i)).flip();
+    return ByteBuffer.wrap(copy).put(bytes(i), offset(i), length(i)).flip();
   }
 
   /**
@@ -447,111 +486,174 @@ public final class Request implements Arguments {
     return argc;
   }
 
-  /** The array that contains all arguments. */
+  /**
+   * {@inheritDoc}
+   *
+   * @throws NoMemoryException when work-memory has no room for that copy
+   */
   @Override
-  public byte[] bytes() {
-    return bytes;
+  public byte[] bytes(int i) {
+    return detached == null ? bytes : detached.bytes(first + i, bytes);
+  }
+
+  @Override
+  public ByteBuffer buffer(int i) {
+    if (largeArgument(i) instanceof LargeArgument large) {
+      return large.bytes();
+    } else if (viewed != bytes) {
+      viewed = bytes;
+      view = ByteBuffer.wrap(bytes);
+    }
+    return view;
+  }
+
+  /** An argument that has a span of its own; null for any other. */
+  public @Nullable LargeArgument largeArgument(int i) {
+    return detached == null ? null : detached.decoder.detached(first + i);
+  }
+
+  /** The arguments of a client's command that are not among its bytes. */
+  private final class Detached {
+    final RespDecoder decoder;
+    private final Map<Integer, byte[]> copies = new HashMap<>();
+
+    Detached(RespDecoder decoder) {
+      this.decoder = decoder;
+    }
+
+    byte[] bytes(int position, byte[] otherwise) {
+      if (!(decoder.detached(position) instanceof LargeArgument large)) {
+        return otherwise;
+      }
+      return copies.computeIfAbsent(
+          position, any -> Copies.of(large.bytes(), 0, large.bytes().capacity()));
+    }
   }
 
   /** The length from the first byte of the name to the last byte of the last argument. */
   public int byteCount() {
+    if (detached != null) {
+      return (int) Math.min(respLength(), Integer.MAX_VALUE);
+    }
     int last = first + argc - 1;
     return argc == 0 ? 0 : offsets[last] + lengths[last] - offsets[first];
   }
 
   /**
-   * Refuses a command before it begins when the heap is so full that it might fail half-way.
+   * Reserves work-memory until the command ends. Call it before the first change.
    *
-   * @throws StoreFullException in that case
+   * @throws NoMemoryException when that much is not free
    */
-  public void requireHeadroom() {
-    long needed = SlabAllocator.SMALL_MAX + 1L + byteCount();
-    if (!worker.context().keyspace().slabs().hasRoomFor(needed)) {
-      throw new StoreFullException(needed);
-    }
-  }
-
-  /**
-   * Whether the heap has room for what becomes of a key, a field or an option of this length: it is
-   * copied for watchers, events and error messages, and none of these copies can fail.
-   */
-  static boolean hasRoomForName(long length) {
-    return length <= SlabAllocator.SMALL_MAX || Heap.hasRoomFor(NAME_COPIES * length);
-  }
-
-  /** Refuses a field that is too long to be copied when it expires, even in a full heap. */
-  public void requireRoomForExpiry(int field) {
-    if (!isReplaying()) {
-      requireRoomForName(length(field));
-    }
-  }
-
-  private static void requireRoomForName(long length) {
-    if (!hasRoomForName(length)) {
-      throw NAME_COPIES * length <= Heap.capacity() / 10
-          ? StoreFullException.beforeChanges(NAME_COPIES * length)
-          : new StoreFullException("no room for copies of a long name");
-    }
-  }
-
-  /**
-   * Refuses a command that may grow the data beyond maxmemory, as in Redis, before it fills the
-   * heap so far that it would not load again. The margin lets consumers drain a full server.
-   *
-   * @throws StoreFullException in that case
-   */
-  public void requireHeapWithinLimit() {
-    MemoryBudget budget = worker.context().budget();
-    if (!isReplaying() && budget.heapExcess() > budget.capacity() / 32) {
-      // A command that stores data has had its evictions already.
-      throw command().has(CommandFlags.DENYOOM)
-          ? new StoreFullException("the heap is full")
-          : StoreFullException.beforeChanges(0);
-    }
-  }
-
-  /** Refuses a command whose keys or other names are too long for the heap as it is. */
-  void requireRoomForNames() {
-    if (byteCount() > SlabAllocator.SMALL_MAX && !isReplaying()) {
-      boolean unused = keys((i, flags) -> requireRoomForName(length(i)));
-      long copies = uncheckedCopyBytes();
-      if (copies > Heap.uncheckedMax() && !session.isPrimary() && !Heap.hasRoomFor(copies)) {
-        throw StoreFullException.beforeChanges(copies);
+  public void reserve(long moreBytes) {
+    neededBytes += moreBytes;
+    if (neededBytes - reservation.bytes() >= UNRESERVED_MAX) {
+      long missing = neededBytes - reservation.bytes();
+      if (isReplaying()
+          && Heap.fits(neededBytes, missing)) { // it must not be refused for others' work
+        reservation.add(missing);
+      } else if (!reservation.tryGrow(missing)) {
+        neededBytes -= moreBytes;
+        throw NoMemoryException.forWork(missing);
       }
     }
   }
 
+  /** As {@link #reserve}; false instead of the exception. */
+  public boolean tryReserve(long moreBytes) {
+    try {
+      reserve(moreBytes);
+      return true;
+    } catch (NoMemoryException e) {
+      return false;
+    }
+  }
+
   /**
-   * How much of the heap it takes to copy the names that are too short to be checked one by one.
-   * Where a command stores its arguments, room has been made for those, and only its keys count.
+   * Checks that the command can wait for {@linkplain #await work}, during which it is kept as a
+   * copy.
+   *
+   * @throws NoMemoryException when it is large, and work-memory is used up
    */
-  private long uncheckedCopyBytes() {
-    if (isWrite()
-        && !hasFlag(CommandFlags.DENYOOM | CommandFlags.BLOCKING)
-        && !keyspace().stores().isUsed()) {
-      return 0; // a removal copies names only for its events, which ask for themselves
+  public void reserveToWait() {
+    if (!isRetry() && byteCount() > WAITING_FREE) {
+      reserve(Math.max(byteCount(), UNRESERVED_MAX));
+      unreserve(Math.max(0, UNRESERVED_MAX - byteCount()));
     }
-    long[] sum = {0};
-    int least = hasFlag(CommandFlags.WRITE | CommandFlags.READONLY) ? USUAL_NAME_MAX : 0;
-    IntConsumer add =
-        i ->
-            sum[0] +=
-                length(i) <= least || length(i) > SlabAllocator.SMALL_MAX
-                    ? 0
-                    : Heap.arrayLength(length(i));
-    if (hasFlag(CommandFlags.DENYOOM | CommandFlags.NO_MANDATORY_KEYS)) {
-      boolean unused = keys((i, flags) -> add.accept(i));
-    } else {
-      IntStream.range(1, argc).forEach(add);
+  }
+
+  /** Gives back a part of what it has reserved. */
+  public void unreserve(long fewerBytes) {
+    neededBytes -= fewerBytes;
+    reservation.add(Math.min(0, neededBytes - reservation.bytes()));
+  }
+
+  /** What the handler had reserved when it made its client wait. */
+  long takeHandedOver() {
+    long taken = handedOverBytes;
+    handedOverBytes = 0;
+    return taken;
+  }
+
+  /** Frees what the handler has needed, once it has returned. */
+  void finish() {
+    database.closeDrafts();
+    if (neededBytes != 0) {
+      handedOverBytes = work == null ? 0 : neededBytes;
+      neededBytes = 0;
+      reservation.close();
     }
-    return sum[0];
+  }
+
+  /**
+   * Refuses a command before it begins if it might run out of memory half-way.
+   *
+   * @throws NoMemoryException in that case
+   */
+  void checkMemory() {
+    if (command.has(CommandFlags.DENYOOM) && (worker.isNested() || keyspace().slabs().isFull())) {
+      checkDataLimit();
+    }
+    if (worker.isNested() && worker.changes().isFull() && isCalledByScript() && !isReplaying()) {
+      throw NoMemoryException.forWork(0);
+    }
+    if (byteCount() > UNRESERVED_MAX) { // its keys are copied for watchers, events and the like
+      boolean unused = keys((i, flags) -> checkName(length(i)));
+    }
+  }
+
+  /**
+   * Refuses a command that may grow the data beyond maxmemory, as in Redis, when it would not load
+   * again. The margin lets consumers drain a full server.
+   *
+   * @throws NoMemoryException in that case
+   */
+  public void checkDataLimit() {
+    MemoryBudget budget = worker.context().budget();
+    if (keyspace().slabs().isFull()
+        || (!isReplaying() && budget.machineExcess() > budget.capacity() / 32)) {
+      throw NoMemoryException.forData(byteCount());
+    }
+  }
+
+  /**
+   * Refuses a key, a field that expires or an option of this length if it takes more than an eighth
+   * of work-memory. Such names are copied where nothing may fail any more.
+   *
+   * @throws NoMemoryException in that case
+   */
+  public void checkName(int length) {
+    if (length > Heap.UNCHECKED_MAX
+        && length > worker.context().budget().work().limit() / 8
+        && !isReplaying()) {
+      throw NoMemoryException.forWork(length);
+    }
   }
 
   /** Writes the command as an array of bulk strings, which is how clients send it. */
   public void writeTo(RespWriter out) {
     out.array(argc);
     for (int i = 0; i < argc; i++) {
-      out.bulk(bytes, offset(i), length(i));
+      out.bulk(buffer(i), offset(i), length(i));
     }
   }
 
@@ -581,26 +683,27 @@ public final class Request implements Arguments {
   /** Whether an argument is this lower-case word, ignoring case. */
   @Override
   public boolean is(int i, String word) {
-    return Bytes.equalIgnoreCase(bytes, offset(i), length(i), word);
+    return length(i) == word.length()
+        && Bytes.equalIgnoreCase(bytes(i), offset(i), length(i), word);
   }
 
   /** An argument as a Latin-1 string. */
   public String text(int i) {
-    requireRoomForName(length(i));
-    return Bytes.string(bytes, offset(i), length(i));
+    checkName(length(i));
+    return Bytes.string(bytes(i), offset(i), length(i));
   }
 
   /** An argument up to its first zero byte, which is what Redis shows in most errors. */
   public String textOfC(int i) {
     int end = offset(i) + length(i);
-    int zero = Bytes.indexOf(bytes, offset(i), end, '\0');
-    requireRoomForName(length(i));
-    return Bytes.string(bytes, offset(i), (zero < 0 ? end : zero) - offset(i));
+    int zero = Bytes.indexOf(bytes(i), offset(i), end, '\0');
+    checkName(length(i));
+    return Bytes.string(bytes(i), offset(i), (zero < 0 ? end : zero) - offset(i));
   }
 
   /** At most this many bytes of an argument, as a Latin-1 string. */
   public String text(int i, int most) {
-    return Bytes.string(bytes, offset(i), Math.min(length(i), most));
+    return Buffers.string(buffer(i), offset(i), Math.min(length(i), most));
   }
 
   /**
@@ -647,9 +750,8 @@ public final class Request implements Arguments {
       long timeoutMillis,
       Consumer<RespWriter> timeoutReply,
       IntFunction<byte @Nullable []> rewritten) {
-    if (!isRetry()
-        && !worker().context().clientMemory().mayBlock(lastKey - firstKey + 1, byteCount())) {
-      throw new CommandError(Errors.OUT_OF_MEMORY);
+    if (!isRetry()) {
+      reserve(BlockedClient.memory(lastKey - firstKey + 1, byteCount()));
     }
     waits = true;
     if (isRetry()) {
@@ -711,7 +813,7 @@ public final class Request implements Arguments {
    * An argument for the task of {@link #await}, which must not change it. It lies in the copy that
    * a waiting command needs anyway.
    *
-   * @throws StoreFullException when the heap has no room for that
+   * @throws NoMemoryException when the heap has no room for that
    */
   public ByteBuffer retain(int i) {
     QueuedCommand copy = queue();
@@ -774,19 +876,19 @@ public final class Request implements Arguments {
   }
 
   public byte[] copy(int i) {
-    return Copies.of(bytes, offset(i), length(i));
+    return Copies.of(buffer(i), offset(i), length(i));
   }
 
   /** Whether an argument is a signed 64-bit integer in canonical decimal form. */
   @Override
   public boolean isLong(int i) {
-    return Bytes.isLong(bytes, offset(i), length(i));
+    return length(i) <= Bytes.LONG_TEXT_MAX && Bytes.isLong(bytes(i), offset(i), length(i));
   }
 
   /** The value of an argument for which {@link #isLong} holds. */
   @Override
   public long longAt(int i) {
-    return Bytes.parseLong(bytes, offset(i), length(i));
+    return Bytes.parseLong(bytes(i), offset(i), length(i));
   }
 
   /**
@@ -835,7 +937,7 @@ public final class Request implements Arguments {
     int at = first + i;
     return hashed
         ? into.key(bytes, offsets[at], lengths[at], slots[at], hashes[at])
-        : into.key(bytes, offsets[at], lengths[at], keyspace().seed());
+        : into.key(bytes(i), offsets[at], lengths[at], keyspace().seed());
   }
 
   /** An entry for iterating over keys. */
@@ -860,13 +962,14 @@ public final class Request implements Arguments {
   /** The slot of the key at an argument. */
   public int slot(int i) {
     int at = first + i;
-    return hashed ? slots[at] : Slots.of(bytes, offsets[at], lengths[at]);
+    return hashed ? slots[at] : Slots.of(bytes(i), offsets[at], lengths[at]);
   }
 
   /** A command contained in the arguments of this one, from the given argument to the last. */
   public Request tail(CommandSpec toCommand, int from) {
     Request tail = new Request(worker);
     tail.point(session, toCommand, bytes, offsets, lengths, first + from, argc - from);
+    tail.detached = detached;
     return tail;
   }
 
@@ -939,7 +1042,7 @@ public final class Request implements Arguments {
   /**
    * A copy that outlives the read, for MULTI to queue.
    *
-   * @throws StoreFullException when the heap has no room for it
+   * @throws NoMemoryException when the heap has no room for it
    */
   QueuedCommand queue() {
     return queue(i -> null);
@@ -962,18 +1065,14 @@ public final class Request implements Arguments {
       copyLengths[i] = other == null ? length(i) : other.length;
       size += copyLengths[i];
     }
-    // Any array from the pool may be twice as long, which would not be counted.
-    byte[] copy = BufferPool.reuse(size, size + size / 8L);
+    byte[] copy = BufferPool.tryTakeTight(size);
     if (copy == null) {
-      copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.tryTake(size);
-    }
-    if (copy == null) {
-      throw StoreFullException.beforeChanges(size);
+      throw NoMemoryException.forWork(size);
     }
     for (int i = 0; i < argc; i++) {
       byte[] other = others[i];
-      System.arraycopy(
-          other == null ? bytes : other,
+      Buffers.copy(
+          other == null ? buffer(i) : ByteBuffer.wrap(other),
           other == null ? offset(i) : 0,
           copy,
           copyOffsets[i],
@@ -984,8 +1083,8 @@ public final class Request implements Arguments {
 
   /** An argument as text; null if it is not valid UTF-8. */
   public @Nullable String utf8(int i) {
-    requireRoomForName(length(i));
-    String text = new String(bytes(), offset(i), length(i), StandardCharsets.UTF_8);
+    checkName(length(i));
+    String text = new String(bytes(i), offset(i), length(i), StandardCharsets.UTF_8);
     return Arrays.equals(Bytes.utf8(text), copy(i)) ? text : null;
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.value.StoreOptions;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.DatabaseKey;
@@ -13,7 +14,6 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.policy.MissRatioCurve;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteKey;
@@ -164,7 +164,7 @@ public final class StoreRules {
       return false;
     }
     // Even EXPIRE makes a value dirty, and each deletion leaves a tombstone.
-    return tier.disk().tombstoneMemory() > worker.context().budget().transientMax()
+    return tier.disk().tombstoneMemory() > worker.context().budget().smallShare()
         || (needsValue(request)
             && !request.isReplaying()
             && stores.of(request.db().index()) instanceof NamedStore store
@@ -258,7 +258,7 @@ public final class StoreRules {
       request.route((command, i) -> want(command, i, false));
       try {
         hasLoaded |= Wanted.prefetch(worker.context(), takeWanted(), 0) > 0;
-      } catch (TierException | StoreFullException e) {
+      } catch (TierException | NoMemoryException e) {
         // The command will get the error.
       }
     }
@@ -267,7 +267,7 @@ public final class StoreRules {
   /** From how many bytes on one command loads no more values: they would displace other stores. */
   public static long loadMax(ServerContext context, int database) {
     long limit = context.keyspace().stores().options(database).maxmemory();
-    return Math.max(limit, context.budget().transientMax());
+    return Math.max(limit, context.budget().smallShare());
   }
 
   /** Gives a record that a command has found its value, if that is on disk and needed. */
@@ -388,7 +388,7 @@ public final class StoreRules {
             long bytes = partition.bytesOf(entry);
             curve.changed(entry.hash(), bytes, entry.expireAt(), worker.nowMillis());
           }
-        } catch (StoreFullException full) {
+        } catch (NoMemoryException full) {
           // The command has succeeded. The key stays as it is until its next write.
         }
       }

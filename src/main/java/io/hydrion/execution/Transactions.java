@@ -6,6 +6,7 @@ import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -14,7 +15,6 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.session.Watches;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -85,19 +85,12 @@ public final class Transactions {
   }
 
   private boolean queue(Transaction transaction, Request request) {
-    for (int attempt = 0; attempt < CommandExecutor.REPEATS_MAX; attempt++) {
-      if (transaction.memory() + request.byteCount() > LARGE
-          && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
-        return false;
-      }
-      try {
-        transaction.add(request.queue());
-        return true;
-      } catch (StoreFullException e) {
-        // Another thread has taken the room.
-      }
+    try {
+      transaction.add(request.queue());
+      return true;
+    } catch (NoMemoryException e) {
+      return false;
     }
-    return false;
   }
 
   private void select(Transaction transaction, Request request) {

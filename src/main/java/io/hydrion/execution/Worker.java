@@ -36,7 +36,7 @@ public final class Worker implements MessageSender {
   private final WorkerStats stats;
   private final CommandTimer timer;
   private final HeldLocks locks;
-  private final PostCommandTasks changes = new PostCommandTasks();
+  private final PostCommandTasks changes;
   private final Effects effects;
   private final boolean replaying;
   private final Request request;
@@ -71,9 +71,6 @@ public final class Worker implements MessageSender {
   private @Nullable StoreRules storeRules;
   private long forgotMillis;
 
-  /** The size of the allocation for which the last command is to be repeated. */
-  public long lackingBytes;
-
   /** That of the running script or transaction; null outside a cluster, or if that was down. */
   public CommandInterceptor.@Nullable Admission admission;
 
@@ -88,6 +85,7 @@ public final class Worker implements MessageSender {
   private Worker(ServerContext context, boolean replaying) {
     this.context = context;
     this.replaying = replaying;
+    changes = new PostCommandTasks(context.budget().work());
     out = newWriter();
     stats = context.telemetry().counters().newStats();
     timer = new CommandTimer(context.clock(), context.flags(), stats);

@@ -1,6 +1,6 @@
 package io.hydrion.json;
 
-import io.hydrion.store.arena.Copies;
+import io.hydrion.memory.Copies;
 import io.hydrion.util.Bytes;
 import java.io.Writer;
 import java.nio.ByteBuffer;

@@ -5,7 +5,6 @@ import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -136,13 +135,6 @@ public final class LuaState {
    */
   public void reserve(long bytes) {
     account.reserve(bytes);
-  }
-
-  /**
-   * Sets who is asked for so many bytes when a program is within its limit, but the heap is full.
-   */
-  public void setReclaim(LongConsumer reclaim) {
-    account.setReclaim(reclaim);
   }
 
   /** Charges the size of a new object to the program, and returns the object. */

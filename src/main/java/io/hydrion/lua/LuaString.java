@@ -45,7 +45,7 @@ public final class LuaString implements Comparable<LuaString> {
    * @throws LuaError "not enough memory"
    */
   public static LuaString of(String text) {
-    if (text.length() > UNCHECKED_MAX && !Heap.hasRoomFor(text.length())) {
+    if (text.length() > UNCHECKED_MAX && !Heap.fits(text.length())) {
       throw LuaError.outOfMemory();
     }
     return of(Bytes.of(text));

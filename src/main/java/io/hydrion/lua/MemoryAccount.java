@@ -4,7 +4,6 @@ import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongConsumer;
 
 /**
  * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
@@ -19,10 +18,10 @@ final class MemoryAccount {
    */
   private static final int STEP = 1 << 16;
 
-  /** A program that holds less fits into the margin that {@link Heap} keeps free. */
+  /** A program that holds less has the share of small commands. */
   private static final int SMALL = 4 * STEP;
 
-  /** So much all programs may hold together even when a cache has filled the heap. */
+  /** So much all programs may hold together even when other work has taken the rest. */
   private static final int WITHIN_MARGIN = 32 * STEP;
 
   /** A program that catches the error and frees nothing causes at most this many collections. */
@@ -30,8 +29,6 @@ final class MemoryAccount {
 
   private final LuaMemory shared;
   private final List<Sample> samples = new ArrayList<>();
-
-  private LongConsumer reclaim = bytes -> {};
 
   /** Bytes until the next sample. */
   private long room = STEP;
@@ -67,15 +64,8 @@ final class MemoryAccount {
     this.shared = shared;
   }
 
-  void setReclaim(LongConsumer value) {
-    reclaim = value;
-  }
-
   /** Forgets what earlier programs have allocated, none of which is reachable any more. */
   void clear() {
-    if (survived >= SMALL) {
-      Heap.recordFreed(2 * sampled); // with the unused ends of regions
-    }
 
     claim(0);
     samples.clear();
@@ -131,10 +121,7 @@ final class MemoryAccount {
     if (fits(bytes) && sampled + bytes <= limit + limit / 8) {
       return;
     }
-    shared.collect(sampled);
-    if (!fits(bytes) && survived - forgiven + bytes <= limit) {
-      reclaim.accept(shared.claimed());
-    }
+    shared.collect();
     if (fits(bytes)) {
       futileCollections = 0;
       return;
@@ -160,7 +147,7 @@ final class MemoryAccount {
     // next.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - forgiven + bytes <= shared.limit()
-        && (isWithinMargin || Heap.hasReserveFor(shared.claimed()));
+        && (isWithinMargin || (shared.available() + forgiven >= 0 && Heap.fits(shared.claimed())));
   }
 
   private void claim(long bytes) {

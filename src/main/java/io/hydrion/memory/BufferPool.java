@@ -2,6 +2,7 @@ package io.hydrion.memory;
 
 import io.hydrion.util.Bytes;
 import java.lang.ref.SoftReference;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Collections;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Large byte arrays for data in transit, which are reused so that a large value leaves no garbage.
- * An array that is not needed again within two seconds is dropped, and so are most when the heap is
+ * An array that is not needed again within two seconds is dropped, and so are all when memory is
  * short. Thread-safe; shared by the servers of a process, like the heap.
  */
 public final class BufferPool {
@@ -25,7 +26,7 @@ public final class BufferPool {
   private static final long IDLE_NS_MAX = 2_000_000_000;
 
   /** Idle arrays take at most this much, besides one that is larger by itself. */
-  private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 8);
+  private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 16);
 
   /** The reference is soft, so that the collector takes idle arrays before it gives up. */
   private record Idle(SoftReference<byte[]> array, int length, long sinceNs) {}
@@ -48,21 +49,21 @@ public final class BufferPool {
   /** An array of at least this length, with undefined content; null when there is no room. */
   public static byte @Nullable [] tryTake(int length) {
     byte[] array = reuse(length);
-    if (array == null && length > SlabAllocator.SMALL_MAX) {
+    if (array == null && length > Heap.UNCHECKED_MAX) {
       dropSuperseded(length);
     }
-    return array != null ? array : tryAllocate(rounded(length));
+    return array != null ? array : Heap.tryBytes(rounded(length));
   }
 
   /** As {@link #tryTake}, for data that waits and is counted by its length: little is wasted. */
   public static byte @Nullable [] tryTakeTight(int length) {
     byte[] array = reuse(length, tightMax(length));
-    return array != null ? array : tryAllocate(Heap.arrayLength(length));
+    return array != null ? array : Heap.tryBytes(length);
   }
 
   /** The longest array that {@link #tryTakeTight} returns. */
   public static long tightMax(int length) {
-    return Math.max(length + length / 8L, Heap.arrayLength(length));
+    return length + length / 8L;
   }
 
   /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
@@ -74,21 +75,10 @@ public final class BufferPool {
   }
 
   /**
-   * A new array of exactly this length. It may use the heap's reserve: a full server has to stay
-   * usable.
-   */
-  public static byte @Nullable [] tryAllocate(int length) {
-    return length < POOLED_MIN
-        ? new byte[length]
-        : Heap.tryAllocate(length, true, () -> new byte[length]);
-  }
-
-  /**
-   * As {@link #tryTake}, for callers that cannot do without. The heap's reserve covers that only up
-   * to {@link SlabAllocator#SMALL_MAX}.
+   * As {@link #tryTake}, for callers that cannot do without. Only up to {@link Heap#UNCHECKED_MAX}.
    */
   public static byte[] take(int length) {
-    assert length <= SlabAllocator.SMALL_MAX : length;
+    assert length <= Heap.UNCHECKED_MAX : length;
     byte[] array = tryTake(length);
     return array != null ? array : new byte[length];
   }
@@ -107,17 +97,6 @@ public final class BufferPool {
   /** As above, with another maximum length. */
   public static byte @Nullable [] reuse(int length, long lengthMax) {
     return length < POOLED_MIN ? null : poll(length, lengthMax);
-  }
-
-  /** Whether {@link #reuse(int)} would find an array now. */
-  public static boolean has(long length) {
-    if (length < POOLED_MIN || length > Math.min(idleBytes, Integer.MAX_VALUE)) {
-      return false;
-    }
-    synchronized (BufferPool.class) {
-      Integer fitting = IDLE.ceilingKey((int) length);
-      return fitting != null && fitting <= longestFor((int) length);
-    }
   }
 
   private static void drop(int length) {
@@ -141,7 +120,11 @@ public final class BufferPool {
     if (length < POOLED_MIN) {
       return length;
     }
-    return Heap.arrayLength(length < 512 * 1024 ? length + POOLED_MIN - 1 & -POOLED_MIN : length);
+    // Arrays of one size class can stand in for each other. With its header, one fills whole
+    // regions.
+    long step = Math.max(POOLED_MIN, Integer.highestOneBit(length) / 16);
+    long header = SlabAllocator.ARRAY_HEADER;
+    return (int) Math.max(length, Math.min(length + header + step - 1 & -step, 1L << 31) - header);
   }
 
   /** Takes an array that nobody uses any more, and returns an empty one to put in its place. */
@@ -150,7 +133,7 @@ public final class BufferPool {
       if (ZEROING.get() > 0) {
         Arrays.fill(array, (byte) 0);
       } else {
-        assert Heap.poison(array, 0, array.length);
+        assert SlabAllocator.poison(ByteBuffer.wrap(array), 0, array.length);
       }
       add(array);
     }
@@ -192,16 +175,9 @@ public final class BufferPool {
     IDLE.values().removeIf(Deque::isEmpty);
   }
 
-  /** Drops idle arrays, the longest first, until at most this many bytes are left. */
-  static synchronized void shrink(long keptBytes) {
-    while (idleBytes > keptBytes) {
-      HeapTrimmer.recordGarbage(IDLE.lastKey());
-      drop(IDLE.lastKey());
-    }
-  }
-
   /** Drops all idle arrays. */
-  public static void clear() {
-    shrink(0);
+  public static synchronized void clear() {
+    IDLE.clear();
+    idleBytes = 0;
   }
 }

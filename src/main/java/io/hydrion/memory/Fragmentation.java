@@ -1,8 +1,8 @@
 package io.hydrion.memory;
 
 /**
- * Decides when an allocator is worth a pass of defragmentation. After several passes that have
- * gained nothing, the next one waits for more waste. Guarded by the allocator's lock.
+ * Decides when an arena is worth a pass of defragmentation. After several passes that have gained
+ * nothing, the next one waits for more waste. Guarded by the arena's lock.
  */
 public final class Fragmentation {
   /** How hard to try. */
@@ -16,7 +16,7 @@ public final class Fragmentation {
     /** Moves everything, whether that helps or not; for tests. */
     EVERYTHING;
 
-    /** Whether to evacuate a chunk or slab: normally at most nine bytes are copied to gain one. */
+    /** Whether to evacuate a chunk: normally at most nine bytes are copied to gain one. */
     public boolean isSparse(long usedBytes, long capacity) {
       return this == EVERYTHING || usedBytes * 100 <= capacity * (this == URGENT ? 96 : 90);
     }
@@ -27,7 +27,7 @@ public final class Fragmentation {
     }
   }
 
-  /** One pass may add waste by opening a new chunk or slab, which the next ones fill. */
+  /** One pass may add waste by opening a new chunk, which the next ones fill. */
   private static final int FUTILE_PASSES_MAX = 4;
 
   private int futilePasses;

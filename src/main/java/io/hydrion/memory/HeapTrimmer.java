@@ -3,28 +3,27 @@ package io.hydrion.memory;
 import com.sun.management.HotSpotDiagnosticMXBean;
 import java.lang.management.ManagementFactory;
 import java.lang.ref.WeakReference;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Returns unused heap to the operating system, in a server that has the JVM to itself. G1 does that
- * only in a concurrent cycle, and by itself starts none while the heap may still grow. Clients are
- * served during such a cycle. An embedded server never starts this. Thread-safe.
+ * The one place that asks for garbage collections, in a server that has the JVM to itself. The JVM
+ * does not know that slabs share its memory, and by itself collects only as the heap fills. With G1
+ * these are concurrent cycles, during which clients are served. An embedded server never starts
+ * this. Thread-safe.
  */
 public final class HeapTrimmer {
   private static final long PERIOD_NS = 100_000_000;
-  private static final long FUTILE_NS = 1_000_000_000;
+
+  /** After a collection that has not helped, the next one waits for so long. */
+  private static final long BACKOFF_NS = 250_000_000;
 
   /** The heap may exceed what the server holds by this much more than after the last cycle. */
   private static final long SLACK_BYTES = 16L << 20;
 
-  /** Less floating garbage is not worth a second cycle. */
-  private static final long FLOATING_MIN = 3L << 20;
-
-  /** The smallest heap, as the launcher sets it. */
-  private static final long USUAL_BYTES = 64L << 20;
+  /** What the heap of a busy server takes besides what it holds. */
+  private static final long USUAL_BYTES = 48L << 20;
 
   /** Cycles take at most this share (one nth) of the time, unless the excess is a multiple. */
   private static final int TIME_SHARE = 20;
@@ -34,38 +33,31 @@ public final class HeapTrimmer {
 
   private static final int FILLER_BYTES = 64 * 1024;
 
-  private static final AtomicLong DROPPED = new AtomicLong();
+  private static volatile boolean isRunning;
   private static volatile boolean isRequested;
-  private static volatile @Nullable HeapCompaction compaction;
 
-  // As of the end of the last cycle; guarded by the class's lock.
-  private static long endNs = System.nanoTime() - FUTILE_NS;
+  // Guarded by the class's lock.
+  private static long endNs = System.nanoTime();
   private static long durationNs;
-  private static long level = Long.MAX_VALUE;
-  private static long unaccounted;
+  private static long failedNs = endNs - BACKOFF_NS;
 
-  /**
-   * What was dropped before the last cycle. It may have survived as floating garbage: a dead old
-   * object keeps a young one alive, and young objects are roots of the marking.
-   */
-  private static long floating;
-
-  /** How many collections may still follow the last cycle. */
-  private static int mixedLeft;
+  /** By how much the heap has exceeded what the server holds after the last cycle. */
+  private static long level = USUAL_BYTES;
 
   @SuppressWarnings("unused") // so that the compiler keeps the allocation
   private static volatile byte @Nullable [] filler;
 
   private HeapTrimmer() {}
 
-  /** Starts the thread, which ends at once unless the JVM collects concurrently on request. */
+  /** Allows collections, and starts a thread that shrinks the heap where those are concurrent. */
   public static void start() {
+    isRunning = true;
     Thread.ofPlatform().daemon().name("hydrion-heap-trimmer").start(HeapTrimmer::run);
   }
 
-  /** Whether {@link #awaitCycle} can do anything. */
+  /** Whether the server has the JVM to itself. */
   public static boolean isRunning() {
-    return compaction != null;
+    return isRunning;
   }
 
   /** Asks for a cycle soon, whatever it gains (MEMORY PURGE). */
@@ -73,50 +65,54 @@ public final class HeapTrimmer {
     isRequested = true;
   }
 
-  /** See {@link HeapCompaction#prepare}. */
-  static void prepareFor(long bytes) {
-    HeapCompaction current = compaction;
-    if (current != null) {
-      current.prepare(bytes);
-    }
-  }
-
-  /** Records that large arrays have been dropped. */
-  static void recordGarbage(long bytes) {
-    DROPPED.addAndGet(bytes);
-  }
-
-  /**
-   * Runs a concurrent cycle and waits for it, unless the last one was less than a second ago and
-   * too little has become garbage since.
-   *
-   * @param bytes how much the caller hopes to gain
-   */
-  public static synchronized void awaitCycle(long bytes) {
-    long garbage =
-        Math.max(DROPPED.get() + floating, Heap.usedBytes() - Heap.heldBytes() - unaccounted);
-    if (isRunning() && (garbage >= bytes / 2 || System.nanoTime() - endNs >= FUTILE_NS)) {
-      cycle();
-    }
-  }
-
-  /** Runs a concurrent cycle and waits for it, however recent the last one is. */
-  public static synchronized void awaitNewCycle() {
-    if (isRunning()) {
-      cycle();
+  /** Runs a cycle and waits for it; does nothing in an embedded server. */
+  public static synchronized void collect() {
+    if (isRunning) {
+      isRequested = false;
+      long beganNs = System.nanoTime();
+      long held = Heap.heldBytes();
+      System.gc();
+      endNs = System.nanoTime();
+      durationNs = endNs - beganNs;
+      level = Runtime.getRuntime().totalMemory() - Math.max(held, Heap.heldBytes());
     }
   }
 
   /**
-   * Lets the last cycle finish its work. Garbage that shares regions with live objects is freed by
-   * the mixed collections that follow a cycle, and these happen only as the young generation fills.
-   * A server that waits for memory does not fill it, so this does.
-   *
-   * @param isEnough asked after each collection
+   * Frees what it can until a condition holds, and returns whether it does. An embedded server
+   * leaves that to the JVM, and gets true.
    */
-  static synchronized void awaitMixedCollections(BooleanSupplier isEnough) {
+  public static boolean collectUnless(BooleanSupplier isEnough) {
+    return !isRunning || isEnough.getAsBoolean() || collectUntil(isEnough);
+  }
+
+  private static synchronized boolean collectUntil(BooleanSupplier isEnough) {
+    if (!isEnough.getAsBoolean()) { // it may have waited for another thread's collection
+      Heap.dropIdle();
+    }
+    if (System.nanoTime() - failedNs < BACKOFF_NS) {
+      return isEnough.getAsBoolean();
+    }
+    // The second cycle finds floating garbage, and gives back what the first has emptied.
+    for (int cycles = 0; cycles < 2 && !isEnough.getAsBoolean(); cycles++) {
+      collect();
+      awaitMixedCollections(isEnough);
+    }
+    if (isEnough.getAsBoolean()) {
+      return true;
+    }
+    failedNs = System.nanoTime();
+    return false;
+  }
+
+  /**
+   * Garbage that shares regions with live objects is freed by the mixed collections that follow a
+   * cycle, and these happen only as the young generation fills. A server whose data is native
+   * hardly fills it, so this does.
+   */
+  private static void awaitMixedCollections(BooleanSupplier isEnough) {
     long least = Long.MAX_VALUE;
-    for (int futile = 0; mixedLeft > 0 && futile < 2 && !isEnough.getAsBoolean(); mixedLeft--) {
+    for (int i = 0, futile = 0; i < MIXED_MAX && futile < 2 && !isEnough.getAsBoolean(); i++) {
       WeakReference<Object> young = new WeakReference<>(new Object());
       for (long filled = 0; !young.refersTo(null) && filled < USUAL_BYTES; filled += FILLER_BYTES) {
         filler = new byte[FILLER_BYTES];
@@ -124,27 +120,16 @@ public final class HeapTrimmer {
       long used = Heap.usedBytes();
       futile = used < least - FILLER_BYTES * 16 ? 0 : futile + 1;
       least = Math.min(least, used);
-      unaccounted = Math.min(unaccounted, used - Heap.heldBytes());
     }
-    mixedLeft = isEnough.getAsBoolean() ? mixedLeft : 0;
   }
 
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
-    if (vm == null
-        || !isOn(vm, "UseG1GC")
-        || !isOn(vm, "ExplicitGCInvokesConcurrent")
-        || isOn(vm, "DisableExplicitGC")) {
-      return;
-    }
-    HeapCompaction own = new HeapCompaction(vm);
-    compaction = own;
-    while (isRunning()) {
-      if (own.tick()) {
-        request();
-      }
-      trimIfWorthIt();
+    boolean isConcurrent =
+        vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
+    while (isConcurrent) {
       LockSupport.parkNanos(PERIOD_NS);
+      trimIfWorthIt();
     }
   }
 
@@ -155,30 +140,14 @@ public final class HeapTrimmer {
   private static synchronized void trimIfWorthIt() {
     long held = Heap.heldBytes();
     long excess = Runtime.getRuntime().totalMemory() - held;
-    long usual = USUAL_BYTES + held / 50;
+    long usual = USUAL_BYTES + held / 3;
     // The level sinks slowly, so that what survived the last cycle is looked at again.
-    level = Math.min(level - Math.max(0, level - usual) / 64, excess);
-    long slack = SLACK_BYTES + held / 128;
-    // Dropped slabs are a sure gain, also those that have raised the level during the last cycle.
-    long sure = DROPPED.get() / (2 * slack) * TIME_SHARE / 2;
-    long urgency = (excess - level) / slack + sure + (isRequested ? TIME_SHARE / 4 : 0);
+    level = Math.max(usual, Math.min(level - (level - usual) / 64, excess));
+    long urgency =
+        (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);
     if (urgency > 0 && System.nanoTime() - endNs >= TIME_SHARE * durationNs / urgency) {
-      cycle();
+      collect();
+      awaitMixedCollections(() -> Heap.usedBytes() - Heap.heldBytes() < usual);
     }
-  }
-
-  private static void cycle() {
-    isRequested = false;
-    long dropped = DROPPED.getAndSet(0);
-    floating = dropped < FLOATING_MIN ? 0 : dropped;
-    long beganNs = System.nanoTime();
-    long heldBefore = Heap.heldBytes();
-    System.gc(); // concurrent, as run has checked
-    mixedLeft = MIXED_MAX;
-    endNs = System.nanoTime();
-    durationNs = endNs - beganNs;
-    long held = Math.max(heldBefore, Heap.heldBytes());
-    level = Runtime.getRuntime().totalMemory() - held;
-    unaccounted = Heap.usedBytes() - held;
   }
 }

@@ -1,5 +1,7 @@
 package io.hydrion.memory;
 
+import io.hydrion.time.Clock;
+import io.netty.util.internal.PlatformDependent;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Set;
@@ -9,114 +11,133 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The one account of what a server holds, by part, and its limits. In bytes. Thread-safe. */
+/**
+ * The one account of what a server holds, by part. It divides the machine's memory between data,
+ * which maxmemory limits, and {@link WorkMemory}. In bytes. Thread-safe.
+ */
 public final class MemoryBudget implements AutoCloseable {
-  /** How a part counts towards maxmemory. */
-  private enum Charge {
-    /** In full. */
-    RESIDENT,
-    /** Together up to a small share of the limit: a burst of requests must not empty a cache. */
-    TRANSIENT,
-    /** Not at all, as in Redis: evictions make these parts grow. */
-    EXEMPT
+  private enum Kind {
+    DATA,
+    WORK
   }
 
   /** What holds memory. */
   public enum Part {
     /** Keys, their index, and values, including tables. */
-    KEYS(Charge.RESIDENT),
+    KEYS(Kind.DATA),
     /** What the eviction policies of named stores keep. */
-    STORES(Charge.RESIDENT),
+    STORES(Kind.DATA),
     /** The code of scripts and functions. */
-    SCRIPTS(Charge.RESIDENT),
+    SCRIPTS(Kind.DATA),
     /** Users and their rules, estimated. */
-    USERS(Charge.RESIDENT),
+    USERS(Kind.DATA),
     /** The replication backlog, up to repl-backlog-size. */
-    BACKLOG(Charge.RESIDENT),
+    BACKLOG(Kind.DATA),
     /** The index of the event store. */
-    EVENTS(Charge.RESIDENT),
+    EVENTS(Kind.DATA),
     /** Events that wait to be written. */
-    APPENDS(Charge.TRANSIENT),
+    APPENDS(Kind.WORK),
+    /** What running commands need besides their arguments. */
+    COMMANDS(Kind.WORK),
+    /** Values that have been deleted, and are still being sent. */
+    RETAINED(Kind.WORK),
     /** The arguments of commands that wait for a thread or for the disk. */
-    WAITING(Charge.TRANSIENT),
+    WAITING(Kind.WORK),
     /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
-    DATABASES(Charge.TRANSIENT),
+    DATABASES(Kind.WORK),
     /** RESP connections and their buffers. */
-    CLIENTS(Charge.TRANSIENT),
+    CLIENTS(Kind.WORK),
     /** The keys that clients have cached, and invalidations that wait to be sent. */
-    TRACKING(Charge.TRANSIENT),
+    TRACKING(Kind.WORK),
     /** HTTP and gRPC connections, with their requests and responses. */
-    HTTP(Charge.TRANSIENT),
-    /** Connections that have not logged in. They have a fixed share, and displace nothing. */
-    UNAUTHENTICATED(Charge.EXEMPT),
+    HTTP(Kind.WORK),
+    /** Connections that have not logged in. They have a fixed share. */
+    UNAUTHENTICATED(Kind.WORK),
     /** The data of running scripts, and what functions keep between calls. */
-    LUA(Charge.TRANSIENT),
+    LUA(Kind.WORK),
 
     /** Running queries and open cursors. */
-    QUERIES(Charge.TRANSIENT),
+    QUERIES(Kind.WORK),
     /** The backlog beyond repl-backlog-size, which slow replicas still need. */
-    REPLICAS(Charge.EXEMPT),
+    REPLICAS(Kind.WORK),
     /** The buffers of the append log. */
-    LOG(Charge.EXEMPT);
+    LOG(Kind.WORK);
 
-    private final Charge charge;
+    private final Kind kind;
 
-    Part(Charge charge) {
-      this.charge = charge;
+    Part(Kind kind) {
+      this.kind = kind;
     }
 
     /** Whether it is read at each check of the limit, not only by {@link MemoryBudget#refresh}. */
     private boolean isExact() {
-      return this == KEYS || this == SCRIPTS || this == CLIENTS;
+      return this == KEYS || this == SCRIPTS || this == CLIENTS || this == HTTP || this == RETAINED;
     }
   }
 
   private static final Part[] PARTS = Part.values();
-  private static final int TRANSIENT_SHARE = 20;
 
-  /** The share that counts even when the heap has room: enough for the usual connections. */
-  private static final int TRANSIENT_SHARE_MIN = 100;
+  /** By default, work has this much and a fifteenth of all memory. */
+  private static final long WORK_BASE_BYTES = 24L << 20;
 
-  private static final int LOW_WATERMARK_PERCENT = 93;
+  private static final long WORK_MIN = 4L << 20;
 
-  private static final long TRANSIENT_MIN = 1 << 20;
+  /** The holes between values may take this much of their size before writers have to help. */
+  private static final int FRAGMENTATION_PERCENT = 7;
 
-  /** A transient part may hold this much even when maxmemory is less. */
-  private static final long ALLOWANCE_MIN = 256L << 20;
-
-  /** The heap that an empty server needs, with its young generation. */
-  private static final long BASE_BYTES = 32L << 20;
+  /** What the collector needs beside objects that live on the heap. */
+  private static final int COLLECTOR_PERCENT = 35;
 
   private final SlabAllocator slabs;
-  private final long capacity;
+  private final WorkMemory work;
+
+  /** For data and work together. */
+  private final long total;
+
   private final AtomicReferenceArray<@Nullable LongSupplier> sources =
       new AtomicReferenceArray<>(PARTS.length);
   private final AtomicLongArray sampled = new AtomicLongArray(PARTS.length);
-  private final LongSupplier heldOnHeap = this::heldOnHeap;
   private final Set<Long> restorers = ConcurrentHashMap.newKeySet();
   private volatile long maxmemory;
+  private volatile long workLimit;
+
+  /** The most data that fits beside that. */
+  private volatile long capacity;
 
   // The sums of the parts that are not exact.
-  private volatile long sampledResident;
-  private volatile long sampledTransient;
+  private volatile long sampledData;
+  private volatile long sampledWork;
 
-  /** While the slabs take less than this, the limit is out of reach. */
-  private volatile long slabsSafe;
+  /** While the slabs and objects take less than this, the limit is out of reach. */
+  private volatile long safeBytes;
 
-  /** A budget within the heap. A tenth of that is left for fragmentation and buffers. */
-  public MemoryBudget(SlabAllocator slabs) {
+  /** A budget for all of the JVM's memory; on the heap, less what the collector needs. */
+  public MemoryBudget(SlabAllocator slabs, Clock clock) {
+    this(slabs, clock, slabs.isNative() ? Heap.capacity() : Heap.capacity() / 20 * 17);
+  }
+
+  /** A budget of this many bytes. */
+  public MemoryBudget(SlabAllocator slabs, Clock clock, long total) {
     this.slabs = slabs;
-    capacity = (Heap.capacity() - Math.min(BASE_BYTES, Heap.capacity() / 2)) / 10 * 9;
+    this.total = total;
+    work = new WorkMemory(this, clock);
+    register(Part.RETAINED, slabs::retainedBytes);
+    slabs.setLimit(() -> total - withCollector(slabs.objectBytes()) - sampledData);
+    setLimits(0, 0);
   }
 
   /** Tells {@link Heap} what this server holds, until {@link #close}. */
   public void open() {
-    Heap.addHolder(heldOnHeap);
+    Heap.add(this);
   }
 
   @Override
   public void close() {
-    Heap.removeHolder(heldOnHeap);
+    Heap.remove(this);
+  }
+
+  public WorkMemory work() {
+    return work;
   }
 
   /** Sets who knows the size of a part. It must answer quickly, on any thread. */
@@ -124,9 +145,19 @@ public final class MemoryBudget implements AutoCloseable {
     sources.set(part.ordinal(), bytes);
   }
 
-  /** Sets maxmemory, which is unsigned; 0 means none. */
-  public void setMaxmemory(long bytes) {
-    maxmemory = bytes < 0 ? Long.MAX_VALUE : bytes;
+  /**
+   * Sets both limits, as far as the machine allows.
+   *
+   * @param maxmemoryBytes unsigned; 0: none
+   * @param workBytes 0: the default
+   */
+  public synchronized void setLimits(long maxmemoryBytes, long workBytes) {
+    maxmemory = maxmemoryBytes < 0 ? Long.MAX_VALUE : maxmemoryBytes;
+    workLimit =
+        workBytes == 0
+            ? Math.min(WORK_BASE_BYTES + total / 15, total / 5 * 2)
+            : Math.min(Math.max(workBytes, WORK_MIN), total / 4 * 3);
+    capacity = (total - workLimit) / (100 + FRAGMENTATION_PERCENT) * 100;
     sumUp();
   }
 
@@ -136,123 +167,110 @@ public final class MemoryBudget implements AutoCloseable {
       sampled.set(part.ordinal(), read(part));
     }
     sumUp();
-    Heap.sample();
   }
 
   private synchronized void sumUp() {
-    sampledResident = sumSampled(Charge.RESIDENT);
-    sampledTransient = sumSampled(Charge.TRANSIENT);
-    long limit = Math.min(configuredLimit(), capacity - bytes(Part.DATABASES));
-    slabsSafe = limit - sampledResident - bytes(Part.SCRIPTS) - 2 * transientMax(limit);
+    sampledData = sumSampled(Kind.DATA);
+    sampledWork = sumSampled(Kind.WORK);
+    long limit = limit();
+    safeBytes = limit - limit / 16 - sampledData - read(Part.SCRIPTS);
   }
 
-  private long sumSampled(Charge charge) {
+  private long sumSampled(Kind kind) {
     long sum = 0;
     for (Part part : PARTS) {
-      sum += part.charge == charge && !part.isExact() ? sampled.get(part.ordinal()) : 0;
+      sum += part.kind == kind && !part.isExact() ? sampled.get(part.ordinal()) : 0;
     }
     return sum;
   }
 
-  /** What a part holds, without waiting for {@link #refresh}. */
-  public long read(Part part) {
+  private long read(Part part) {
     LongSupplier source = sources.get(part.ordinal());
     return source == null ? 0 : source.getAsLong();
   }
 
-  /** What a part holds. */
+  /** What a part holds or has reserved. */
   public long bytes(Part part) {
-    return part.isExact() ? read(part) : sampled.get(part.ordinal());
+    return (part.isExact() ? read(part) : sampled.get(part.ordinal())) + work.reservedBytes(part);
   }
 
   /** What all parts hold. */
   public long used() {
-    long sum = 0;
-    for (Part part : PARTS) {
-      sum += bytes(part);
-    }
-    return sum;
+    return data() + work.used();
   }
 
-  /** How much of {@link #used} counts towards the limit. */
-  public long charged() {
-    long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, chargedTransientMax());
-    return resident() + inTransit;
+  /** How much of {@link #used} counts towards the {@link #limit}. */
+  public long data() {
+    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledData;
   }
 
-  private long resident() {
-    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident;
+  /** The work that its holders report, instead of having a reservation. */
+  long reportedWork() {
+    return read(Part.CLIENTS) + read(Part.HTTP) + read(Part.RETAINED) + sampledWork;
   }
 
-  /** The largest part besides the keys, if those that count in full take half of the limit. */
+  long workLimit() {
+    return workLimit;
+  }
+
+  /** What work may borrow; negative when the data takes more than the machine has for it. */
+  long unusedByData() {
+    long data = data();
+    return Math.min(Math.max(0, wantedLimit() - data), machineLimit() - data);
+  }
+
+  /** The largest part of the data besides the keys, if those parts take half of the limit. */
   public @Nullable Part crowdingPart() {
-    if (sampledResident + bytes(Part.SCRIPTS) <= limit() / 2) {
+    if (sampledData + bytes(Part.SCRIPTS) <= limit() / 2) {
       return null;
     }
     return Arrays.stream(PARTS)
-        .filter(part -> part.charge == Charge.RESIDENT && part != Part.KEYS)
+        .filter(part -> part.kind == Kind.DATA && part != Part.KEYS)
         .max(Comparator.comparingLong(this::bytes))
         .orElseThrow();
   }
 
-  /** The part of {@link #transientMax} that does not fit between the limit and the heap's. */
-  private long chargedTransientMax() {
-    long limit = limit();
-    long most = transientMax(limit);
-    long least = Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE_MIN);
-    return Math.clamp(most - (heapLimit() - limit), least, most);
-  }
-
-  /** How many bytes of keys the transient parts may displace where the heap is the limit. */
-  public long transientMax() {
-    return transientMax(limit());
-  }
-
-  private static long transientMax(long limit) {
-    return Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE);
-  }
-
-  /** What clients and their requests hold, without waiting for {@link #refresh}. */
-  public long inTransit() {
-    long sum = read(Part.CLIENTS) + read(Part.HTTP) + read(Part.WAITING);
-    return sum + read(Part.APPENDS) + read(Part.QUERIES);
-  }
-
-  /** About how much may be {@link #inTransit} without displacing more keys than it may. */
-  public long spare() {
-    long kept = storeBytes() + sampledResident + bytes(Part.DATABASES);
-    return Math.max(Heap.capacity() - Heap.UNACCOUNTED_USUAL - kept, transientMax());
+  /** A twentieth of the limit: what a cache or queue that is incidental to the data may take. */
+  public long smallShare() {
+    return Math.max(1 << 20, limit() / 20);
   }
 
   /** The most that the backlog may keep. It also grows by commands that a full server allows. */
   public long backlogMax() {
-    long besideKeys = Math.min(Heap.capacity() - Heap.unaccountedMax() - capacity, capacity / 16);
-    return Math.max(0, capacity - read(Part.KEYS)) + Math.max(besideKeys, TRANSIENT_MIN);
+    return Math.max(0, capacity - read(Part.KEYS)) + Math.max(1 << 20, capacity / 32);
   }
 
-  /** The most that maxmemory can be with this heap. */
+  /** The most that maxmemory can be on this machine. */
   public long capacity() {
     return capacity;
   }
 
-  private long configuredLimit() {
+  private long wantedLimit() {
     long wanted = maxmemory;
-    return wanted == 0 ? capacity : Math.min(wanted, capacity);
+    return wanted == 0 ? Long.MAX_VALUE : wanted;
   }
 
-  /** The limit in force: maxmemory, or less when the heap is too small or others have filled it. */
+  private long machineLimit() {
+    return capacity - slabs.objectBytes() / 100 * COLLECTOR_PERCENT;
+  }
+
+  private static long withCollector(long objectBytes) {
+    return objectBytes / 100 * (100 + COLLECTOR_PERCENT);
+  }
+
+  /** The limit of the data: maxmemory, or less when the machine has less. */
   public long limit() {
-    return Math.min(configuredLimit(), heapLimit());
+    return Math.max(0, Math.min(wantedLimit(), machineLimit()));
   }
 
   public boolean isWithinLimit() {
-    return (storeBytes() + slabs.loadBytes() < slabsSafe && !slabs.isStarved())
-        || charged() <= limit() + restoreMargin();
+    return slabs.activeBytes() + withCollector(slabs.objectBytes()) < safeBytes
+        || data() <= limit() + restoreMargin();
   }
 
   /**
    * Records whether a client restores a backup. The data of a full server needs a little more than
-   * the limit while it arrives in another order, beside the buffers of its sender.
+   * the limit while it arrives in another order.
    */
   public void setRestoring(long clientId, boolean value) {
     if (value) {
@@ -263,92 +281,40 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   private long restoreMargin() {
-    return restorers.isEmpty()
+    return restorers.isEmpty() ? 0 : Math.min(Math.max(2 << 20, limit() / 32), capacity / 32);
+  }
+
+  /** By how much the data exceeds what the machine has for it, whatever maxmemory is; else 0. */
+  public long machineExcess() {
+    return slabs.activeBytes() + slabs.objectBytes() + sampledData < machineLimit() / 16 * 15
         ? 0
-        : Math.min(Math.max(2 * TRANSIENT_MIN, limit() / 32), capacity / 32);
+        : Math.max(0, data() - machineLimit());
   }
 
-  /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */
-  public long heapExcess() {
-    if (storeBytes() + bytes(Part.DATABASES) + slabs.loadBytes() < capacity / 10 * 9
-        && !slabs.isStarved()) {
-      return 0;
-    }
-    return Math.max(0, charged() - heapLimit());
+  /** Whether holes have taken the slabs so far beyond the limit that writers must help. */
+  public boolean isFragmented() {
+    long stored = slabs.activeBytes() + slabs.objectBytes() - slabs.inTransitBytes();
+    return stored > limit() / 100 * (100 + FRAGMENTATION_PERCENT) - sampledData;
   }
 
-  private long storeBytes() {
-    return slabs.activeBytes() + slabs.objectBytes();
+  /** What the data takes, with its holes. */
+  long storedBytes() {
+    return slabs.activeBytes() + slabs.objectBytes() + sampledData;
   }
 
-  private long heapLimit() {
-    // The longest element must fit twice while it is loaded. Half of the spare tenth serves for
-    // that.
-    long forLoading = Math.max(0, slabs.loadBytes() - capacity / 18);
-    long most = Math.max(0, capacity - bytes(Part.DATABASES) - forLoading);
-    // What is in transit has taken its part of a full heap already, and must not count twice.
-    return slabs.isStarved()
-        ? Math.min(
-            most,
-            slabs.fittingBytes() / 10 * 9
-                + Math.min(read(Part.CLIENTS) + sampledTransient, transientMax(most)))
-        : most;
+  /** The part of that on the Java heap. */
+  long heapBytes() {
+    return storedBytes() - (slabs.isNative() ? slabs.activeBytes() : 0);
   }
 
-  /**
-   * How many bytes of keys can go before a cache comes close to 90 % of its limit. A value is
-   * evicted whole, so this stops short of that.
-   */
-  public long aboveLowWatermark() {
-    return resident() - configuredLimit() / 100 * LOW_WATERMARK_PERCENT;
+  /** What the slabs and the buffers of the network take outside the heap. */
+  long nativeBytes() {
+    return slabs.isNative()
+        ? slabs.residentBytes() + Math.max(0, PlatformDependent.usedDirectMemory())
+        : 0;
   }
 
-  /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */
-  public boolean isOverdrawn() {
-    long limit = limit();
-    return slabs.activeBytes() > limit + limit / 14;
-  }
-
-  /**
-   * The most that one transient part may hold: a third of the heap, less when the others leave
-   * less, and not much more than maxmemory.
-   */
-  public long allowance(Part part) {
-    return allowance(part, 0);
-  }
-
-  /**
-   * The clients' {@link #allowance} besides their largest request. It fits without evictions, or
-   * each eviction would admit more of them.
-   */
-  public long crowdAllowance() {
-    return allowance(Part.CLIENTS, Heap.unaccountedMax());
-  }
-
-  private long allowance(Part part, long unaccounted) {
-    long heap = Heap.capacity();
-    // The clients of both ports share one allowance.
-    long others =
-        sampledTransient
-            - (part == Part.CLIENTS ? bytes(Part.HTTP) : part.isExact() ? 0 : bytes(part));
-    long left = heap - unaccounted - storeBytes() - sampledResident - others;
-    return Math.min(Math.max(left, heap / 8), allowanceMax());
-  }
-
-  /** The {@link #allowance} when the heap is empty. */
-  public long allowanceMax() {
-    long most = Heap.capacity() / 3;
-    return maxmemory == 0 ? most : Math.min(most, Math.max(maxmemory, ALLOWANCE_MIN));
-  }
-
-  /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
-  private long heldOnHeap() {
-    long besides =
-        bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS) + bytes(Part.APPENDS);
-    return slabs.reservedBytes()
-        + sampledResident
-        + besides
-        + bytes(Part.DATABASES)
-        + bytes(Part.TRACKING);
+  void purge() {
+    slabs.purge();
   }
 }

@@ -1,29 +1,55 @@
 package io.hydrion.memory;
 
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A range of a slab: {@link #length} bytes of {@link #array} from {@link #offset} on. It is
- * reference-counted; after the last {@link #release}, its bytes belong to somebody else.
+ * Memory from a {@link SlabAllocator}: {@link #length} bytes of {@link #buffer} from {@link
+ * #offset} on. It is reference-counted; after the last {@link #release}, its bytes belong to
+ * somebody else. Thread-safe.
  */
 public final class Span {
-  final SlabAllocator.Slab slab;
-
-  // Guarded by the allocator's lock. Offset and length change only while the span is free.
-  int offset;
-  int length;
-  int references;
-  @Nullable Span previous;
-  @Nullable Span next;
-
-  Span(SlabAllocator.Slab slab, int offset, int length) {
-    this.slab = slab;
-    this.offset = offset;
-    this.length = length;
+  /** What its memory counts as. */
+  public enum Use {
+    DATA,
+    /** A large argument of a request. */
+    ARGUMENT,
+    /** A value that has been deleted, and that replies still refer to. */
+    RETAINED
   }
 
-  public byte[] array() {
-    return slab.array;
+  private final SlabAllocator allocator;
+  private final ByteBuffer buffer;
+  private final int offset;
+  private final int length;
+  private final AtomicInteger references = new AtomicInteger(1);
+
+  private volatile Use use = Use.DATA;
+
+  /** Its pages; null on the Java heap. */
+  final PageHeap.@Nullable Run run;
+
+  Span(SlabAllocator allocator, PageHeap.Run run, int length) {
+    this.allocator = allocator;
+    this.run = run;
+    this.length = length;
+    buffer = run.slab;
+    offset = run.offset;
+  }
+
+  Span(SlabAllocator allocator, ByteBuffer buffer) {
+    this.allocator = allocator;
+    this.buffer = buffer;
+    run = null;
+    offset = 0;
+    length = buffer.capacity();
+  }
+
+  /** Other spans may share it: its position and limit must stay as they are. */
+  public ByteBuffer buffer() {
+    return buffer;
   }
 
   public int offset() {
@@ -34,35 +60,40 @@ public final class Span {
     return length;
   }
 
-  /** Whether the owner should move the content to another span, so that the slab becomes empty. */
-  public boolean isEvacuating() {
-    return slab.isEvacuating;
+  public Use use() {
+    return use;
+  }
+
+  /** For the one owner that decides what it is: the request, and then the store. */
+  public void setUse(Use value) {
+    allocator.count(use, -length);
+    allocator.count(value, length);
+    use = value;
   }
 
   /** Copies all bytes to the start of a span that is at least as long. */
   public void copyTo(Span target) {
-    System.arraycopy(array(), offset, target.array(), target.offset, length);
-    target.needsToLoad(slab.loadBytes);
+    Buffers.copy(buffer, offset, target.buffer, target.offset, length);
   }
 
-  /**
-   * Records that loading the content from a snapshot takes this many bytes besides the span. That
-   * counts only for a span that has a slab to itself: the heap's margin covers the others.
-   */
-  public void needsToLoad(long bytes) {
-    if (bytes > 0 && slab.isDedicated) {
-      slab.allocator.setLoadBytes(slab, bytes);
-    }
+  /** Whether there are several references. Whoever wants to change it has to copy it then. */
+  public boolean isShared() {
+    return references.get() > 1;
   }
 
-  /** Adds a reference, and returns this span. */
+  /** Adds a reference, and returns this span. The caller must have one. */
   public Span retain() {
-    slab.allocator.retain(this);
+    int before = references.getAndIncrement();
+    assert before > 0;
     return this;
   }
 
   /** Drops a reference. */
   public void release() {
-    slab.allocator.release(this);
+    int left = references.decrementAndGet();
+    assert left >= 0;
+    if (left == 0) {
+      allocator.free(this);
+    }
   }
 }

@@ -11,6 +11,7 @@ import io.hydrion.commandspec.Arguments;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.session.Session;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
@@ -114,11 +115,11 @@ public final class CommandLog {
     }
     int length = arguments.length(i);
     if (length <= ARGUMENT_BYTES_MAX) {
-      return Bytes.copy(arguments.bytes(), arguments.offset(i), length);
+      return Buffers.copy(arguments.buffer(i), arguments.offset(i), length);
     }
     byte[] more = Bytes.of("... (" + (length - ARGUMENT_BYTES_MAX) + " more bytes)");
     byte[] cut = new byte[ARGUMENT_BYTES_MAX + more.length];
-    System.arraycopy(arguments.bytes(), arguments.offset(i), cut, 0, ARGUMENT_BYTES_MAX);
+    Buffers.copy(arguments.buffer(i), arguments.offset(i), cut, 0, ARGUMENT_BYTES_MAX);
     System.arraycopy(more, 0, cut, ARGUMENT_BYTES_MAX, more.length);
     return cut;
   }

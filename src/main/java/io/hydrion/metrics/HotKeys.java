@@ -159,11 +159,14 @@ public final class HotKeys {
           (i, flags) -> {
             if (t.options.cpu) {
               t.byNanos.add(
-                  arguments.bytes(), arguments.offset(i), arguments.length(i), elapsedNs / keys[0]);
+                  arguments.bytes(i),
+                  arguments.offset(i),
+                  arguments.length(i),
+                  elapsedNs / keys[0]);
             }
             if (t.options.net) {
               t.byBytes.add(
-                  arguments.bytes(), arguments.offset(i), arguments.length(i), bytes / keys[0]);
+                  arguments.bytes(i), arguments.offset(i), arguments.length(i), bytes / keys[0]);
             }
           });
     }

@@ -9,6 +9,7 @@ import io.hydrion.session.MessageSender;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -88,7 +89,7 @@ public final class Monitors {
         line.append("\"(redacted)\"");
       } else {
         int length = whole ? arguments.length(i) : Math.min(arguments.length(i), CUT_BYTES);
-        quote(line, arguments.bytes(), arguments.offset(i), length);
+        quote(line, arguments.buffer(i), arguments.offset(i), length);
       }
     }
     if (!whole) {
@@ -111,14 +112,14 @@ public final class Monitors {
   /** Whether memory has room for the whole command: escaped, as a string and as bytes. */
   private static boolean fits(long bytes) {
     long escaped = bytes * 4;
-    return bytes < LARGE || (escaped < Integer.MAX_VALUE / 2 && Heap.hasRoomFor(escaped * 4));
+    return bytes < LARGE || (escaped < Integer.MAX_VALUE / 2 && Heap.fits(escaped * 4));
   }
 
   /** Appends bytes in double quotes, escaped as in Redis's human-readable output. */
-  public static void quote(StringBuilder to, byte[] a, int off, int len) {
+  public static void quote(StringBuilder to, ByteBuffer a, int off, int len) {
     to.append('"');
     for (int i = off; i < off + len; i++) {
-      int c = a[i] & 0xff;
+      int c = a.get(i) & 0xff;
       switch (c) {
         case '\\', '"' -> to.append('\\').append((char) c);
         case '\n' -> to.append("\\n");

@@ -1,5 +1,7 @@
 package io.hydrion.protocol;
 
+import io.hydrion.memory.NoMemoryException;
+
 /** Error replies shared by several commands, in Redis's words. */
 public final class Errors {
   public static final String SYNTAX = "ERR syntax error";
@@ -47,6 +49,11 @@ public final class Errors {
   /** Whether an error tells of a lack of memory, which another server may not have had. */
   public static boolean isOutOfMemory(String error) {
     return error.startsWith("OOM ");
+  }
+
+  /** The reply to a command that has found no memory. It names the setting to raise. */
+  public static String of(NoMemoryException failure) {
+    return failure.isForWork() ? NoMemoryException.WORK_ERROR : OUT_OF_MEMORY;
   }
 
   public static String wrongArity(String command) {

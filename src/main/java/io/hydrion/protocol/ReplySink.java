@@ -1,5 +1,9 @@
 package io.hydrion.protocol;
 
+import io.hydrion.memory.Span;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
 /** Takes the output of a {@link RespWriter} whose buffer is full. */
 @FunctionalInterface
 public interface ReplySink {
@@ -9,9 +13,10 @@ public interface ReplySink {
   /**
    * Takes the buffer as above, and after it a large value from where that lies, which saves a copy.
    *
+   * @param span contains the value, and may be retained instead of copying it; or null
    * @return false when it has taken nothing, and the value has to go through the buffer
    */
-  default boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+  default boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
     return false;
   }
 
@@ -25,16 +30,6 @@ public interface ReplySink {
    *
    * @param isNewReply whether it has taken nothing of the running command's reply yet
    * @throws ReplyTooLargeException when there is none
-   * @throws ReplyPostponedException when the client has been postponed; only for a new reply
    */
   default void reserve(long bytes, boolean isNewReply) {}
-
-  /**
-   * Asked before a transaction or script, which cannot wait once it has begun.
-   *
-   * @return whether the client has been postponed, since its reply might be large
-   */
-  default boolean postponesUnit() {
-    return false;
-  }
 }

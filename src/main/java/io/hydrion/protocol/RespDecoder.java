@@ -3,6 +3,9 @@ package io.hydrion.protocol;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.QuotedWords;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,9 +20,10 @@ public final class RespDecoder {
    * start of the next call, followed by more. So no byte is parsed twice, however small the reads
    * and however long the command, and nothing is allocated by a length that a client declares: the
    * argument arrays grow with the arguments received.
+   *
+   * The caller may take the bytes of an incomplete argument out of the stream. It then counts as
+   * empty there, however often its command is parsed, until the caller releases it.
    */
-  /** The name that a command gets when its bytes have been dropped for lack of memory. */
-  public static final String DROPPED = "(dropped for lack of memory)";
 
   private static final int LINE_MAX = 64 * 1024;
   private static final int UNAUTHENTICATED_ARGUMENTS_MAX = 10;
@@ -29,7 +33,6 @@ public final class RespDecoder {
   private static final int BULK_MAX = Integer.MAX_VALUE - 1024;
 
   private static final int KEPT_OPEN_MAX = 1024;
-  private static final int SAMPLED_MIN = 5;
 
   /** Room after a large argument, for what arrives together with its end. */
   private static final int TRAILING_MAX = 256 * 1024;
@@ -60,6 +63,13 @@ public final class RespDecoder {
   private byte @Nullable [] line;
 
   private int lineStart;
+
+  /**
+   * The arguments of the first command that are not among its bytes, by position; null: dropped.
+   */
+  private final Map<Integer, @Nullable LargeArgument> detached = new HashMap<>();
+
+  private boolean hasDetached;
 
   /** Sets the limit on one argument (proto-max-bulk-len), in bytes. */
   public void setBulkLengthMax(long bytes) {
@@ -93,35 +103,61 @@ public final class RespDecoder {
    * How long the incomplete command is up to the end of its current argument, as declared; or 0.
    */
   public long declaredLength() {
-    return bulkLength < 0 ? 0 : (long) resume + bulkLength + 2;
+    return bulkLength < 0 ? 0 : (long) resume + inStream(open, bulkLength) + 2;
+  }
+
+  /** Whether the bytes have ended after the head of a command. */
+  public boolean isWithinCommand() {
+    return remaining > 0;
   }
 
   /**
-   * A guess of the incomplete command's length: the rest of its arguments are like the last two
-   * that are complete. The first few tell nothing, since one may be a script.
+   * The length of the incomplete argument, unless that is detached or the command's name; else 0.
    */
-  public long estimatedLength() {
-    long pair =
-        open < SAMPLED_MIN
-            ? 0
-            : (long) openOffsets[open - 1]
-                + openLengths[open - 1]
-                - openOffsets[open - 3]
-                - openLengths[open - 3];
-    long rest = pair / 2 * Math.max(0, remaining - 1);
-    return Math.max(declaredLength(), resume) + rest;
+  public int awaitedLength() {
+    return bulkLength < 0 || open == 0 ? 0 : inStream(open, bulkLength);
+  }
+
+  /** Where that argument begins, relative to its command. */
+  public int awaitedOffset() {
+    return resume;
   }
 
   /**
-   * Gives up the incomplete command, within an argument.
+   * Records that the bytes of that argument will not be passed. Its command must be the first of
+   * the next calls, and be decoded alone.
    *
-   * @return what to pass instead of its bytes up to {@link #declaredLength}
+   * @param argument where they are instead; null if there is no memory for them
    */
-  public byte[] dropCommand() {
-    byte[] head =
-        Bytes.of("*" + remaining + "\r\n$" + DROPPED.length() + "\r\n" + DROPPED + "\r\n");
-    reset();
-    return head;
+  public void detach(@Nullable LargeArgument argument) {
+    detached.put(open, argument);
+    hasDetached = true;
+  }
+
+  /** Whether the first command has such arguments. */
+  public boolean hasDetached() {
+    return hasDetached;
+  }
+
+  /** Whether one of them has been dropped, so that the command cannot run. */
+  public boolean hasDropped() {
+    return hasDetached && detached.containsValue(null);
+  }
+
+  /** The detached argument at a position of the first command; null when it is among the bytes. */
+  public @Nullable LargeArgument detached(int position) {
+    return detached.get(position);
+  }
+
+  /** Releases the detached arguments: their command has run, or never will. */
+  public void releaseDetached() {
+    detached.values().stream().filter(Objects::nonNull).forEach(each -> each.span().release());
+    detached.clear();
+    hasDetached = false;
+  }
+
+  private int inStream(int position, int length) {
+    return hasDetached && detached.containsKey(position) ? 0 : length;
   }
 
   /**
@@ -263,7 +299,8 @@ public final class RespDecoder {
         at = cr + 2;
         length = (int) declared;
       }
-      if (end - at - 2 < length) {
+      int present = hasDetached ? inStream(resumed ? open : batch.openArguments(), length) : length;
+      if (end - at - 2 < present) {
         return suspend(start, at, missing, length, batch, resumed);
       }
       if (resumed) {
@@ -271,7 +308,7 @@ public final class RespDecoder {
       } else {
         batch.addArgument(at, length);
       }
-      at += length + 2;
+      at += present + 2;
       length = -1;
       missing--;
     }

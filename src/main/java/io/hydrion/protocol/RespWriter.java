@@ -3,8 +3,11 @@ package io.hydrion.protocol;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Span;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
+import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -217,7 +220,7 @@ public final class RespWriter {
    * @throws ReplyTooLargeException when the heap has no room for it
    */
   public byte[] toBytes() {
-    byte[] copy = length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length, true);
+    byte[] copy = length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length);
     if (copy == null) {
       throw new ReplyTooLargeException();
     }
@@ -248,7 +251,6 @@ public final class RespWriter {
    * Gets room for a reply of about this size, before a write removes what it is going to return.
    *
    * @throws ReplyTooLargeException when there is none
-   * @throws ReplyPostponedException when the command is to run again later
    */
   public void expect(long bytes) {
     boolean deferred = defersOverflow;
@@ -260,11 +262,6 @@ public final class RespWriter {
       reserve(bytes + 32);
     }
     defersOverflow = deferred;
-  }
-
-  /** See {@link ReplySink#postponesUnit}. */
-  public boolean postponesUnit() {
-    return sink != null && sink.postponesUnit();
   }
 
   /** From now on, a reply that finds no room is cut short instead of throwing. */
@@ -322,14 +319,14 @@ public final class RespWriter {
       hasOverflowed = true;
       muted = true;
     } else {
-      throw new ReplyTooLargeException(needed > most ? 0 : length + Math.max(doubled, needed));
+      throw new ReplyTooLargeException();
     }
     return grown != null;
   }
 
   private byte @Nullable [] tryTake(int size, long most) {
     byte[] idle = size > KEPT_MAX ? BufferPool.reuse(size, Math.min(2L * size, most)) : null;
-    return idle != null ? idle : Heap.tryBytes(size, defersOverflow || Heap.isOrdinaryBuffer(size));
+    return idle != null ? idle : Heap.tryBytes(size);
   }
 
   public void ok() {
@@ -344,18 +341,19 @@ public final class RespWriter {
   /** Writes bytes that are already RESP. */
   public void raw(byte[] bytes, int off, int len) {
     if (sink != null && len > DRAIN_AT) {
-      inPieces(bytes, off, len);
+      raw(ByteBuffer.wrap(bytes), off, len);
     } else if (ensure(len)) {
       System.arraycopy(bytes, off, buffer, length, len);
       length += len;
     }
   }
 
-  /** Passes a value of hundreds of megabytes through a buffer of normal size. */
-  private void inPieces(byte[] bytes, int off, int len) {
-    int end = off + len;
-    for (int at = off; at < end; at += DRAIN_AT) {
-      raw(bytes, at, Math.min(DRAIN_AT, end - at));
+  /** As above. A value of hundreds of megabytes passes through a buffer of normal size. */
+  public void raw(ByteBuffer bytes, int off, int len) {
+    int most = sink == null ? len : DRAIN_AT;
+    for (int done = 0, n; done < len && ensure(n = Math.min(most, len - done)); done += n) {
+      bytes.get(off + done, buffer, length, n);
+      length += n;
     }
   }
 
@@ -431,30 +429,49 @@ public final class RespWriter {
 
   public void bulk(byte[] bytes, int off, int len) {
     if (len >= DIRECT_MIN && sink != null && !muted) {
-      largeBulk(sink, bytes, off, len);
+      largeBulk(sink, ByteBuffer.wrap(bytes), off, len, null);
     } else if (ensure(len + 16L)) {
-      int at = length;
-      byte[] b = buffer;
-      b[at++] = '$';
-      if (len < 10) {
-        b[at++] = (byte) ('0' + len);
-      } else if (len < 100) {
-        b[at++] = (byte) ('0' + len / 10);
-        b[at++] = (byte) ('0' + len % 10);
-      } else {
-        at = Bytes.putDecimal(b, at, len);
-      }
-      b[at++] = '\r';
-      b[at++] = '\n';
-      System.arraycopy(bytes, off, b, at, len);
-      at += len;
-      b[at++] = '\r';
-      b[at++] = '\n';
-      length = at;
+      System.arraycopy(bytes, off, buffer, frame(len), len);
     }
   }
 
-  private void largeBulk(ReplySink to, byte[] bytes, int off, int len) {
+  public void bulk(ByteBuffer bytes, int off, int len) {
+    bulk(bytes, off, len, null);
+  }
+
+  /**
+   * @param span contains the range, which will not change while the sink refers to it; or null
+   */
+  public void bulk(ByteBuffer bytes, int off, int len, @Nullable Span span) {
+    if (len >= DIRECT_MIN && sink != null && !muted) {
+      largeBulk(sink, bytes, off, len, span);
+    } else if (ensure(len + 16L)) {
+      Buffers.copy(bytes, off, buffer, frame(len), len);
+    }
+  }
+
+  /** Writes what surrounds a bulk string, and returns where its bytes belong. */
+  private int frame(int len) {
+    int at = length;
+    byte[] b = buffer;
+    b[at++] = '$';
+    if (len < 10) {
+      b[at++] = (byte) ('0' + len);
+    } else if (len < 100) {
+      b[at++] = (byte) ('0' + len / 10);
+      b[at++] = (byte) ('0' + len % 10);
+    } else {
+      at = Bytes.putDecimal(b, at, len);
+    }
+    b[at++] = '\r';
+    b[at++] = '\n';
+    b[at + len] = '\r';
+    b[at + len + 1] = '\n';
+    length = at + len + 2;
+    return at;
+  }
+
+  private void largeBulk(ReplySink to, ByteBuffer bytes, int off, int len, @Nullable Span span) {
     if (len <= DRAIN_AT) {
       reserve(len + 32L); // if it has to be buffered, then in one piece
     } else if (!defersOverflow) {
@@ -464,7 +481,7 @@ public final class RespWriter {
     if (muted) {
       return; // it has overflowed
     }
-    if (to.takeWith(buffer, length, bytes, off, len)) {
+    if (to.takeWith(buffer, length, bytes.slice(off, len), span)) {
       drained += (long) length + len;
       length = 0;
     } else {

@@ -2,10 +2,10 @@ package io.hydrion.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -116,6 +116,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   private final Supplier<BacklogSpill> newOverflow;
   private volatile LongSupplier wantedSize = () -> 0;
+  private volatile LongSupplier share = () -> Long.MAX_VALUE;
   private volatile long size;
   private volatile long limit = Long.MAX_VALUE;
   private volatile long diskLimit;
@@ -139,6 +140,11 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** Sets how far behind a position may be; 0: limited only by memory. */
   void limit(long bytes) {
     limit = bytes == 0 ? Long.MAX_VALUE : bytes;
+  }
+
+  /** Sets how much memory it may take beyond its size, for replicas that lag. */
+  void share(LongSupplier bytes) {
+    share = bytes;
   }
 
   /** Starts at the given offset, unless the bytes before it are already here. */
@@ -165,21 +171,45 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @Override
   public void take(byte[] a, int off, int len, long offset) {
     synchronized (this) {
-      assert end == offset - len;
-      burst = memory() - size > SPARE ? Math.max(burst, len) : len;
+      beginRecord(len, offset);
       for (int done = 0; done < len; ) {
         int at = (int) (end % BLOCK);
         int n = Math.min(len - done, BLOCK - at);
-        byte[] block = last;
-        if (block == null || at == 0) {
-          block = addBlock();
-        }
-        System.arraycopy(a, off + done, block, at, n);
+        System.arraycopy(a, off + done, blockAt(at), at, n);
         done += n;
         end += n;
       }
     }
     onBytes.run();
+  }
+
+  @Override
+  public void take(List<ByteBuffer> pieces, long offset) {
+    synchronized (this) {
+      beginRecord(pieces.stream().mapToLong(ByteBuffer::remaining).sum(), offset);
+      for (ByteBuffer piece : pieces) {
+        while (piece.hasRemaining()) {
+          int at = (int) (end % BLOCK);
+          int n = Math.min(piece.remaining(), BLOCK - at);
+          piece.get(blockAt(at), at, n);
+          end += n;
+        }
+      }
+    }
+    onBytes.run();
+  }
+
+  @GuardedBy("this")
+  private void beginRecord(long length, long endOffset) {
+    assert end == endOffset - length;
+    burst = memory() - size > SPARE ? Math.max(burst, length) : length;
+  }
+
+  /** The block for the next byte, which has this position in it. */
+  @GuardedBy("this")
+  private byte[] blockAt(int position) {
+    byte[] block = last;
+    return block == null || position == 0 ? addBlock() : block;
   }
 
   /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
@@ -208,7 +238,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
   @GuardedBy("this")
   private boolean hasRoom() {
-    return !Heap.isExhausted()
+    return memory() - size <= Math.max(share.getAsLong(), burst + 2L * SPARE)
         && (diskLimit == 0
             || memory() - size - burst <= Math.max(limit, 2L * SPARE + UNACKNOWLEDGED_MAX));
   }

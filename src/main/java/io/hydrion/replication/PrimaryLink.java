@@ -4,13 +4,13 @@ import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.replay.ReplicationApplier;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
@@ -350,8 +350,8 @@ public final class PrimaryLink implements Runnable {
         fallback = null;
         retryMillis = RETRY_MILLIS_MIN;
       } catch (IOException e) {
-        if (e.getCause() instanceof StoreFullException) {
-          Path file = replication.makeRoomForCopy(applier, () -> isClosed);
+        if (e.getCause() instanceof NoMemoryException) {
+          Path file = replication.dropKeysForCopy(applier, () -> isClosed);
           if (file != null && handshake.includesKeys()) {
             fallback = new Fallback(file, answer.id());
           }

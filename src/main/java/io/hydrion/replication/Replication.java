@@ -116,7 +116,7 @@ public final class Replication implements AutoCloseable {
         new ReplicationHistory(
             context.journal(),
             settings,
-            context.budget()::backlogMax,
+            context.budget(),
             newId,
             this::wakeReplicas,
             () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
@@ -448,7 +448,7 @@ public final class Replication implements AutoCloseable {
    * @param isAborted checked repeatedly; if true, this fails
    * @return the file in which they have been set aside; null: none
    */
-  @Nullable Path makeRoomForCopy(ReplicationApplier applier, BooleanSupplier isAborted)
+  @Nullable Path dropKeysForCopy(ReplicationApplier applier, BooleanSupplier isAborted)
       throws IOException {
     if (context.keyspace().isEmpty()) {
       return null;
@@ -463,7 +463,7 @@ public final class Replication implements AutoCloseable {
       return null;
     }
     context.keyspace().dropLoaded();
-    context.keyspace().slabs().releaseEmpty(); // a snapshot needs buffers
+    context.keyspace().slabs().purge(); // a snapshot needs buffers
     // Even if the primary has all of them: it may fail before the copy is complete.
     Path file = isCache ? null : save(null, null, isAborted);
     LOG.warn("There is no room for the primary's keys beside this replica's, which are dropped.");

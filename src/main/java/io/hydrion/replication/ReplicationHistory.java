@@ -5,11 +5,11 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -38,7 +38,7 @@ public final class ReplicationHistory {
 
   private final Journal journal;
   private final Settings settings;
-  private final LongSupplier sizeMax;
+  private final MemoryBudget budget;
   private final Supplier<String> newId;
   private final Runnable onBytes;
   private final Supplier<BacklogSpill> newOverflow;
@@ -57,7 +57,6 @@ public final class ReplicationHistory {
   private volatile @Nullable Backlog backlog;
 
   /**
-   * @param sizeMax the most that the heap leaves for repl-backlog-size
    * @param newId makes a random id
    * @param onBytes runs when the stream has grown; it must be quick
    * @param newOverflow see {@link Backlog}
@@ -65,14 +64,14 @@ public final class ReplicationHistory {
   ReplicationHistory(
       Journal journal,
       Settings settings,
-      LongSupplier sizeMax,
+      MemoryBudget budget,
       Supplier<String> newId,
       Runnable onBytes,
       Supplier<BacklogSpill> newOverflow) {
     this.newOverflow = newOverflow;
     this.journal = journal;
     this.settings = settings;
-    this.sizeMax = sizeMax;
+    this.budget = budget;
     this.newId = newId;
     this.onBytes = onBytes;
     ids = Ids.of(newId.get());
@@ -88,7 +87,8 @@ public final class ReplicationHistory {
   }
 
   private void resize(Backlog current) {
-    current.resize(() -> Math.min(settings.get(REPL_BACKLOG_SIZE), sizeMax.getAsLong()));
+    current.resize(() -> Math.min(settings.get(REPL_BACKLOG_SIZE), budget.backlogMax()));
+    current.share(() -> budget.work().max() / 2);
     current.limit(settings.get(CLIENT_OUTPUT_BUFFER_LIMIT).replica().hardBytes());
     current.diskLimit(settings.get(REPL_LOG_RETENTION));
   }

@@ -16,7 +16,6 @@ import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
@@ -46,11 +45,7 @@ final class CommandCaller {
   private int[] offsets = new int[16];
   private int[] lengths = new int[16];
 
-  private int longestReply;
   private long repliedBytes;
-
-  /** The length of the replies to writes, which may be all that is left of their data. */
-  private long removedBytes;
 
   private @Nullable Worker worker;
   private @Nullable Request request;
@@ -61,24 +56,8 @@ final class CommandCaller {
     this.executor = executor;
     this.lua = lua;
     replies = new RespToLua(lua);
-    out = new RespWriter(() -> context.budget().allowance(Part.LUA));
+    out = new RespWriter(context.budget().work()::available);
     out.setErrorListener(context.telemetry().errors()::count);
-    lua.setReclaim(needed -> lua.onProgramThread(() -> makeRoom(needed)));
-  }
-
-  /** Makes room on the heap for the running script; false when there is none. */
-  boolean makeRoom(long needed) {
-    return run != null
-        && context
-            .reclaim()
-            .get()
-            .makeRoomForScript(run.caller, needed, Math.max(longestReply, removedBytes));
-  }
-
-  /** As above, for the script's result. */
-  boolean makeRoomForResult(long needed) {
-    return run != null
-        && context.reclaim().get().makeRoomForResult(run.caller, needed, run.hasWritten);
   }
 
   /** How long the replies to the running script's commands have been, together. */
@@ -89,9 +68,7 @@ final class CommandCaller {
   /** Lets a script call commands, until {@link #end}. */
   void begin(ScriptRun current) {
     run = current;
-    longestReply = 0;
     repliedBytes = 0;
-    removedBytes = 0;
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
@@ -167,11 +144,8 @@ final class CommandCaller {
     current.hasWritten |= running.command().has(CommandFlags.WRITE);
     out.clear();
     executor.runNested(w, running, out);
-    if (!running.command().keySpecs().isEmpty()) { // a list of names is no large value
-      longestReply = Math.max(longestReply, out.length());
-    }
+
     repliedBytes += out.length();
-    removedBytes += running.command().has(CommandFlags.WRITE) ? out.length() : 0;
     Object reply = replies.read(out.bytes(), out.length());
     out.clear(); // a large buffer can then hold the script's result
     return reply;

@@ -229,7 +229,7 @@ public final class Functions {
 
   private @Nullable Function find(Arguments arguments) {
     return state.function(
-        Bytes.string(arguments.bytes(), arguments.offset(1), arguments.length(1)));
+        Bytes.string(arguments.bytes(1), arguments.offset(1), arguments.length(1)));
   }
 
   /**

@@ -11,8 +11,6 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.memory.MemoryBudget;
-import io.hydrion.memory.MemoryBudget.Part;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
@@ -25,9 +23,6 @@ final class LuaHost {
 
   /** The arguments of EVAL and FCALL before the keys: the name, what to run, how many keys. */
   private static final int HEAD = 3;
-
-  /** An argument becomes a string, and then a part of the command that stores it. */
-  private static final long ARGUMENT_COPIES = 2;
 
   /** The result of a script that has read no more than this is written without measuring it. */
   private static final int UNMEASURED_MAX = 1 << 20;
@@ -111,12 +106,7 @@ final class LuaHost {
     caller.begin(run);
     run.setHost(this);
     try {
-      long copies = ARGUMENT_COPIES * request.byteCount();
-      if (copies > SlabAllocator.SMALL_MAX
-          && copies > budget.allowance(Part.LUA)
-          && request.byteCount() < budget.allowanceMax()) {
-        boolean unused = caller.makeRoom(copies); // which raises that allowance
-      }
+
       LuaTable names = arguments(request, HEAD, HEAD + keys);
       Object result =
           LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
@@ -129,30 +119,20 @@ final class LuaHost {
     }
   }
 
-  /** The script cannot run again, but its result can be written again once there is room. */
   private void reply(@Nullable Object result, RespWriter out) {
     int length = out.length();
     long drained = out.drained();
-    boolean mayBeLarge = result instanceof LuaTable && caller.repliedBytes() > UNMEASURED_MAX;
-    for (int failures = 1; ; failures++) {
-      try {
-        if (mayBeLarge && out.collects()) {
-          out.expect(replyBytes(result, out.isResp3())); // half a reply could not be taken back
-        }
-        write(result, out);
-        return;
-      } catch (ReplyTooLargeException e) {
-        if (e.bytes() == 0 || out.drained() != drained) {
-          throw e;
-        }
-        out.truncate(length);
-        if (!e.isWorthRetrying()
-            || failures > CommandExecutor.REPEATS_MAX
-            || !caller.makeRoomForResult(e.bytes() + SlabAllocator.SMALL_MAX)) {
-          out.error("OOM the script has run, but there is no room for the reply");
-          return;
-        }
+    try {
+      if (result instanceof LuaTable && caller.repliedBytes() > UNMEASURED_MAX && out.collects()) {
+        out.expect(replyBytes(result, out.isResp3())); // half a reply could not be taken back
       }
+      write(result, out);
+    } catch (ReplyTooLargeException e) {
+      if (out.drained() != drained) {
+        throw e;
+      }
+      out.truncate(length);
+      out.error("OOM the script has run, but 'work-memory' has no room for its reply.");
     }
   }
 
@@ -165,7 +145,7 @@ final class LuaHost {
   }
 
   private void write(@Nullable Object result, RespWriter out) {
-    new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
+    new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.work().max());
   }
 
   /** Kills the running program after its current step. */

@@ -90,7 +90,8 @@ final class RunningScripts {
     List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
       // A script that fills a cache with keys evicts as it goes, and must not stop half-way.
-      boolean isStoreAtFault = Heap.isMostlyAccountedFor();
+      boolean isStoreAtFault =
+          context.budget().work().available() >= 0 && !context.budget().isWithinLimit();
       suspects.stream()
           .filter(run -> !(run.hasWritten && isStoreAtFault))
           .forEach(run -> run.kill(NO_MEMORY));

@@ -11,13 +11,13 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.stdlib.Rand48;
+import io.hydrion.memory.Copies;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.Deque;
@@ -52,14 +52,14 @@ public final class Scripts {
   public Scripts(
       ServerContext context, CommandExecutor executor, Eviction eviction, Scheduler timers) {
     this.context = context;
-    memory = new LuaMemory(() -> context.budget().allowance(Part.LUA));
+    memory = new LuaMemory(context.budget().work());
     this.executor = executor;
     this.eviction = eviction;
     cache = new ScriptCache(context.commands(), context.budget()::limit);
     running = new RunningScripts(context, timers);
     functions = new Functions(this, timers);
     context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
-    context.budget().register(Part.LUA, () -> memory.claimed() + functions.keptBytes());
+    context.budget().register(Part.LUA, functions::keptBytes);
   }
 
   /** The functions that FCALL runs. */
@@ -90,7 +90,7 @@ public final class Scripts {
       script = find(arguments, isSha);
     } catch (InvalidScriptException e) {
       return base & ~CommandFlags.UNDECLARED_KEYS; // reported when the command runs
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       script = null;
     }
     if (script == null) {
@@ -118,10 +118,10 @@ public final class Scripts {
   private @Nullable Script find(Arguments arguments, boolean isSha) throws InvalidScriptException {
     if (!isSha) {
       return cache.get(
-          Copies.of(arguments.bytes(), arguments.offset(1), arguments.length(1)), false);
+          Copies.of(arguments.bytes(1), arguments.offset(1), arguments.length(1)), false);
     }
     return arguments.length(1) == SHA_LENGTH
-        ? cache.find(Bytes.string(arguments.bytes(), arguments.offset(1), SHA_LENGTH))
+        ? cache.find(Bytes.string(arguments.bytes(1), arguments.offset(1), SHA_LENGTH))
         : null;
   }
 

@@ -1,29 +1,25 @@
 package io.hydrion.server;
 
-import static java.util.Objects.requireNonNullElse;
-
 import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.execution.Request;
 import io.hydrion.execution.Worker;
-import io.hydrion.execution.eviction.OwnKeys;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.LargeReplies;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Span;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
 import io.hydrion.protocol.Replies;
-import io.hydrion.protocol.ReplyPostponedException;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -66,9 +62,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Up to this size, replies are not counted as the client's memory. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
-  /** Up to this size, they are not among the {@link LargeReplies}. */
-  private static final int UNLEASED_MAX = 256 * 1024;
-
   private static final int ARRAY_MAX = Integer.MAX_VALUE - 128;
 
   /** Room after a large value, for the rest of its reply. */
@@ -76,7 +69,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private final Backend backend;
   private final AppendLogService durability;
-  private final LargeReplies largeReplies;
   private final Worker worker;
   private final Executor executor;
   private final Session session;
@@ -92,9 +84,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** How many bytes of replies the current call has so far, if they are limited. */
   private volatile int repliesBytes;
 
-  private volatile LargeReplies.@Nullable Lease lease;
-  private boolean hasLackedRoom;
-  private boolean awaitsRoom;
+  private boolean hasLackedMemory;
   private volatile int servedBytes;
   private volatile long heldBytes;
   private volatile boolean exceedsLimit;
@@ -111,9 +101,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     /** Which of the replies wait for replicas; null: none. */
     @Nullable PendingReplies pendingReplies;
-
-    /** When it first asked for room for a large reply. */
-    long askedAtMillis = Long.MAX_VALUE;
 
     /** Whether it has changed keys before its last wait. */
     boolean hasChanged;
@@ -156,7 +143,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     this.executor = executor;
     this.user = user;
     durability = backend.durability();
-    largeReplies = backend.context().clientMemory().replies();
+
     session =
         new Session(
             backend.context().sessions().nextId(),
@@ -182,7 +169,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Whether the client has been closed for its memory, with replies within their limit. */
   public boolean lacksMemory() {
-    return (session.isCutOff() || hasLackedRoom) && !exceedsLimit;
+    return (session.isCutOff() || hasLackedMemory) && !exceedsLimit;
   }
 
   public Session session() {
@@ -232,8 +219,8 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Runs the commands of a call; false when they have to wait, or their turn is over. */
   private boolean run(Call call) {
-    awaitsRoom = false;
-    hasLackedRoom = false;
+
+    hasLackedMemory = false;
     RespWriter out = worker.out();
     out.clear();
     long changes = worker.stats().dirty;
@@ -242,7 +229,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
     call.hasChanged |= worker.stats().dirty != changes;
     call.position = Math.max(call.position, worker.effects().takePosition());
-    append(call, out.bytes(), 0, out.length(), worker.takePendingReplies());
+    append(call, out.bytes(), out.length(), worker.takePendingReplies());
     out.clear();
     out.setSink(null);
     isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
@@ -262,30 +249,22 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     @Override
     public void take(byte[] bytes, int length) {
-      append(call, bytes, 0, length, worker.takePendingReplies());
+      append(call, bytes, length, worker.takePendingReplies());
     }
 
     @Override
-    public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+    public boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
       if (!worker.mayReplyDirectly()) {
         return false;
       }
       take(bytes, length);
-      append(call, value, offset, valueLength, null);
+      append(call, value, 0, value.remaining(), null);
       return true;
     }
 
     @Override
     public boolean collects() {
       return true;
-    }
-
-    @Override
-    public boolean postponesUnit() {
-      return lease == null
-          && largeReplies.isFull()
-          && OwnKeys.accessedBytes(worker.request()) > UNLEASED_MAX
-          && postpones(writes());
     }
 
     @Override
@@ -296,21 +275,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         return;
       } else if (needed > repliesMax) {
         exceedLimit(isNewReply);
-      } else if (needed > Math.max(call.replies.length, UNLEASED_MAX)) {
-        if (lease == null && isNewReply) {
-          awaitTurn();
-        }
-        extendLease(Math.max(needed, projected(bytes)));
+      } else if (needed > Math.max(call.replies.length, UNCOUNTED_MAX)) {
         grow(needed);
       }
-    }
-
-    /** The replies of a pipeline whose commands are all like this one. It will not wait again. */
-    private long projected(long bytes) {
-      Request request = worker.request();
-      return worker.isNested()
-          ? 0
-          : Math.min(repliesMax, bytes * ((call.length - call.at) / request.respLength()));
     }
 
     /** Whether keys have changed, or are about to, so that the replies must not be dropped. */
@@ -330,7 +297,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
           exceedsLimit = true;
           session.cutOff();
         }
-        throw ReplyTooLargeException.refusal();
+        throw new ReplyTooLargeException();
       }
     }
 
@@ -339,63 +306,24 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       return worker.request().command().has(CommandFlags.UNDECLARED_KEYS);
     }
 
-    private void awaitTurn() {
-      if (!worker.isNested()
-          && !isScript()
-          && worker.request().hasFlag(CommandFlags.WRITE | CommandFlags.READONLY)
-          && postpones(writes())) {
-        throw new ReplyPostponedException();
-      }
-    }
-
-    private boolean postpones(boolean writes) {
-      call.askedAtMillis =
-          Math.min(call.askedAtMillis, backend.context().clock().monotonicMillis());
-      Runnable retry = LocalConnection.this::resume;
-      boolean waits =
-          writes ? largeReplies.defersWrite(retry) : largeReplies.defers(call.askedAtMillis, retry);
-      if (waits) {
-        session.setHalt(Session.Halt.POSTPONED);
-      }
-      awaitsRoom = waits && !writes;
-      return waits;
-    }
-
     private void grow(long needed) {
-      boolean writes = writes();
-      long grown = Math.clamp(2L * call.replies.length, needed, repliesMax);
-      // What a write has removed would be lost without room for its conversion, too. A script's
-      // strings leave that room when it ends.
-      long converted = writes && !isScript() ? needed : 0;
-      byte[] array = BufferPool.tryTake((int) grown);
-      if (array == null || !(BufferPool.has(converted) || Heap.hasRoomFor(converted))) {
-        BufferPool.release(requireNonNullElse(array, Bytes.EMPTY));
-        hasLackedRoom = true;
-        // No key is evicted for slow readers.
-        boolean mayBeSlow = !writes || largeReplies.hasSlowReaders();
-        throw mayBeSlow && backend.context().clientMemory().closeSlowReaders()
-            ? ReplyTooLargeException.refusal()
-            : new ReplyTooLargeException(grown + converted);
+      // What a write has removed would be lost without memory for its conversion, too.
+      long wanted = writes() ? 2 * needed : needed;
+      boolean isFree = wanted - repliesBytes <= backend.context().budget().work().available();
+      byte[] array =
+          isFree
+              ? BufferPool.tryTake((int) Math.clamp(2L * call.replies.length, needed, repliesMax))
+              : null;
+      if (array == null) {
+        hasLackedMemory = true;
+        throw new ReplyTooLargeException();
       }
       call.moveRepliesTo(array);
       countReplies(needed);
-      if (writes && session.isCutOff()) {
-        throw ReplyTooLargeException.refusal();
+      if (writes() && session.isCutOff()) {
+        throw new ReplyTooLargeException();
       }
     }
-  }
-
-  private void extendLease(long bytes) {
-    if (lease instanceof LargeReplies.Lease held) {
-      held.growTo(bytes);
-    } else {
-      lease = largeReplies.lease(bytes);
-    }
-  }
-
-  @Override
-  public boolean defersReply(long sinceMillis, Runnable retry) {
-    return repliesMax != 0 && lease == null && largeReplies.defers(sinceMillis, retry);
   }
 
   private void countReplies(long bytes) {
@@ -405,21 +333,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  /** Whether its command will run soon: it waits for the disk, or is a read that waits for room. */
-  public boolean awaitsServer() {
-    return awaitsRoom || session.awaitsDisk();
-  }
-
-  /** Hands over what counts the last call's replies as under way; null unless they are large. */
-  public LargeReplies.@Nullable Lease takeLease() {
-    LargeReplies.Lease taken = lease;
-    lease = null;
-    return taken;
-  }
-
   /** Adds replies to a call. */
+  private void append(Call call, byte[] bytes, int length, @Nullable PendingReplies pending) {
+    append(call, ByteBuffer.wrap(bytes), 0, length, pending);
+  }
+
   private void append(
-      Call call, byte[] bytes, int offset, int length, @Nullable PendingReplies pending) {
+      Call call, ByteBuffer bytes, int offset, int length, @Nullable PendingReplies pending) {
     long needed = (long) call.repliesLength + length;
     if (pending != null) {
       if (call.pendingReplies == null) {
@@ -444,7 +364,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
             needed + (length > UNCOUNTED_MAX && repliesMax != 0 ? TRAILING_BYTES : 0),
             Math.min(2L * call.replies.length, most));
     if (needed <= call.replies.length || resize(call, Math.toIntExact(grown))) {
-      System.arraycopy(bytes, offset, call.replies, call.repliesLength, length);
+      Buffers.copy(bytes, offset, call.replies, call.repliesLength, length);
       call.repliesLength += length;
     }
   }
@@ -465,9 +385,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
-    if (lease instanceof LargeReplies.Lease held) {
-      held.resize(call.repliesLength);
-    }
+
     if (repliesBytes > 0) {
       repliesBytes = 0;
       backend.context().clientMemory().update(session); // or it would pass for a slow reader
@@ -539,9 +457,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       served.add(bytes);
       servedBytes = Math.addExact(before, bytes.length());
       servedPosition = Math.max(servedPosition, position);
-      if (isServedLarge()) { // at once, so that the next script waits
-        extendLease(servedBytes);
-      }
     }
   }
 
@@ -551,7 +466,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         () -> {
           Call call = calls.peek();
           if (isHalted && call != null) {
-            makeRoomForServed();
+
             takeServed(call);
             isHalted = false;
             if (session.resume() && call.at < call.length) {
@@ -565,32 +480,18 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         });
   }
 
-  private boolean isServedLarge() {
-    return servedBytes > UNCOUNTED_MAX && servedBytes <= repliesMax;
-  }
-
-  /** The command has run, so its reply would be lost without room for a copy. */
-  private void makeRoomForServed() {
-    int bytes = servedBytes;
-    if (isServedLarge()) {
-      boolean unused =
-          BufferPool.has(bytes) || backend.reclaimer().makeRoomForRequest(worker, null, bytes, 0);
-    }
-  }
-
   private synchronized void takeServed(Call call) {
     if (!served.isEmpty()) {
       long needed = (long) call.repliesLength + servedBytes;
       if (served.size() > 1
           && needed > call.replies.length
           && needed <= (repliesMax == 0 ? ARRAY_MAX : repliesMax)) {
-        boolean unused =
-            resize(call, (int) needed); // room has been made for this, not for doubling
+        boolean unused = resize(call, (int) needed); // at once, not by doubling
       }
       servedBytes = 0;
       call.hasChanged = true; // or may have: another thread has run the command
       for (OwnedBytes part : served) {
-        append(call, part.array(), 0, part.length(), servedUnconfirmed);
+        append(call, part.array(), part.length(), servedUnconfirmed);
         servedUnconfirmed = null; // it covers all parts
         part.release();
       }

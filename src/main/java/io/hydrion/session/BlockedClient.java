@@ -55,7 +55,7 @@ public final class BlockedClient {
     return memory(keys.size(), command.memory());
   }
 
-  static long memory(int keyCount, long commandBytes) {
+  public static long memory(int keyCount, long commandBytes) {
     return 2 * commandBytes + (long) Session.NAME_BYTES * keyCount;
   }
 }

@@ -10,11 +10,11 @@ public final class BufferStats {
 
   public volatile long queryCapacity;
 
-  /**
-   * When the unfinished request has stalled unless more of it arrives, by the monotonic clock in
-   * ms; {@link Long#MAX_VALUE} while the server is not waiting for one.
-   */
-  public volatile long stallsAtMillis = Long.MAX_VALUE;
+  /** Whether the server waits for more of a large request. */
+  public volatile boolean awaitsInput;
+
+  /** How many bytes of large requests have arrived so far. Only the client's thread writes it. */
+  public volatile long receivedBytes;
 
   /** What the TLS layer holds of the input. */
   public volatile long tlsBytes;

@@ -7,10 +7,9 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.LargeReplies;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.time.Clock;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
@@ -18,14 +17,11 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
@@ -40,16 +36,12 @@ public final class ClientMemory {
    * With Redis's default of no limit, a client that sends commands but never reads replies would
    * fill the heap. Pausing its input until it reads is no solution: a client that writes a long
    * pipeline before it reads would wait forever. So the largest client is closed, as Redis does for
-   * maxmemory-clients, except with CLIENT NO-EVICT; a second, hard limit, their allowance in the
-   * budget, applies to all.
+   * maxmemory-clients, except with CLIENT NO-EVICT; a second, hard limit, work-memory, applies to all.
    *
    * Connections report what they hold when it changes. Sent replies are not reported, so the sum
    * may be too high, and it is recomputed before a client is closed.
    */
   private static final Logger LOG = LogManager.getLogger(ClientMemory.class);
-
-  /** All clients together may hold this fraction (one nth) of the available memory. */
-  private static final int SHARE = 3;
 
   /** What an idle client takes on the heap: its connection and its session. */
   private static final int CLIENT_BYTES = 2048;
@@ -57,26 +49,27 @@ public final class ClientMemory {
   /** What {@link Session#heldBytes} says of a client that counts no more. */
   private static final long GONE = -1;
 
-  /** A client with fewer bytes of names and queued commands is not why a heap is full. */
-  private static final int KEPT_MUCH_BYTES = 64 * 1024;
-
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
 
-  /** A reader is slow when a large response has been unsent for so long. */
-  private static final long SLOW_MILLIS = 1000;
+  /** While memory is short, a client that holds some is closed after so long without progress. */
+  public static final long STALL_MILLIS = 5000;
 
-  private static final int LARGE_RESPONSE_BYTES = 64 * 1024;
+  private record Holder(Session session, long bytes) {}
 
-  private record Holder(Session session, long bytes, long unsent) {}
+  /** What a client had received, and had left to read, when it last made progress. */
+  private record Progress(long receivedBytes, long unsentBytes, long atMillis) {}
 
   private final Clock clock;
   private final Settings settings;
   private final Sessions sessions;
   private final MemoryBudget budget;
+  private final WorkMemory work;
   private final PendingLogins logins;
-  private final LargeReplies replies;
+
+  /** Of the clients that have held memory since it has become short; guarded by this. */
+  private Map<Session, Progress> progress = Map.of();
 
   /** Stand for connections that hold memory besides that of their clients. */
   private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
@@ -85,18 +78,6 @@ public final class ClientMemory {
 
   /** The part of the total that clients of the HTTP port hold. */
   private final AtomicLong http = new AtomicLong();
-
-  /** Evicted clients whose keys are still awaited, until their event loops close them. */
-  private final Set<Session> closing = ConcurrentHashMap.newKeySet();
-
-  /** Since when clients of the HTTP port have had a large response unsent. */
-  private final Map<Session, Long> unsentSince = new ConcurrentHashMap<>();
-
-  /** Evicted clients whose large responses stay on the heap until their event loops end them. */
-  private final Set<Session> freeing = ConcurrentHashMap.newKeySet();
-
-  /** Until then, the heap may still have the responses of a client that has been closed. */
-  private volatile long freeingUntilMillis = Long.MIN_VALUE;
 
   private volatile long evictedAtMillis = Long.MIN_VALUE;
   private final AtomicLong evicted = new AtomicLong();
@@ -107,11 +88,9 @@ public final class ClientMemory {
    */
   private volatile long exhaustedUpTo;
 
-  private volatile long bufferLimit = Long.MAX_VALUE;
-
   public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
     logins = new PendingLogins(clock);
-    replies = new LargeReplies(() -> Math.min(budget.spare() / 2, bound() / 3), clock);
+    work = budget.work();
     this.clock = clock;
     this.budget = budget;
     this.settings = settings;
@@ -127,10 +106,6 @@ public final class ClientMemory {
     return logins;
   }
 
-  public LargeReplies replies() {
-    return replies;
-  }
-
   /** Counts a session that is not among the {@link Sessions}, until {@link #forget}. */
   public void track(Session session) {
     tracked.add(session);
@@ -138,34 +113,6 @@ public final class ClientMemory {
 
   private Stream<Session> holders() {
     return Stream.concat(sessions.all().stream(), tracked.stream());
-  }
-
-  /** Sets how many bytes are available for buffers; clients get a third of them. */
-  public void setAvailable(long bytes) {
-    bufferLimit = bytes / SHARE;
-  }
-
-  /** How many bytes all clients may hold besides one request, whatever the settings allow. */
-  public long bound() {
-    return Math.min(bufferLimit, budget.crowdAllowance());
-  }
-
-  /** With the largest request or reply, for which keys make room. */
-  private long boundWithLargest() {
-    long largest =
-        holders()
-            .mapToLong(each -> each.buffers().queryCapacity + each.output().pendingBytes())
-            .max()
-            .orElse(0);
-    return Math.min(bound() + largest, Math.min(bufferLimit, budget.allowance(Part.CLIENTS)));
-  }
-
-  /**
-   * Whether clients are about to be closed. They leave garbage that a concurrent cycle does not
-   * free, so evicting keys for more buffers would be in vain.
-   */
-  public boolean isNearlyFull() {
-    return total.get() > bound() / 4 * 3;
   }
 
   /** How many bytes all clients hold, as last reported. */
@@ -190,36 +137,58 @@ public final class ClientMemory {
 
   /** Updates what a client holds; closes clients if the sum is now too high. */
   public void update(Session session) {
+    long before = total.get();
     count(session);
     if (session.pendingLogin() != null) {
       return;
     }
     long now = total.get();
     boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
-    if ((now > 0 && now > bound()) || (mayHelp && now > wantedLimit())) {
-      makeRoom();
+    if (excess() > 0 || (mayHelp && now > wantedLimit())) {
+      closeLargest();
+    } else if (before - now >= WorkMemory.LARGE_BYTES) {
+      work.admitWaiting();
     }
   }
 
   /**
-   * Closes clients that hold more than may displace keys, if the heap is about to overflow. Their
-   * allowance rests on estimates, and most of what they keep is allocated without a check.
+   * How much clients have to give up. They may keep a quarter of work-memory, whoever has the rest.
    */
-  public void closeIfHeapIsExhausted() {
-    if (total.get() > budget.transientMax() && Heap.isExhausted()) {
-      ToLongFunction<Holder> onHeap = holder -> holder.bytes - holder.unsent;
-      synchronized (this) {
-        evict(
-            Math.max(total.get() / 8 * 7, budget.transientMax()),
-            ClientMemory::keepsMuch,
-            onHeap,
-            Session::user);
-      }
+  private long excess() {
+    long beyondShare = total.get() + budget.bytes(Part.RETAINED) - work.limit() / 4;
+    return beyondShare <= 0 ? 0 : Math.min(beyondShare, work.excess());
+  }
+
+  /**
+   * Closes the clients that make no progress while others wait for their memory, and the largest if
+   * there is too little. To be called ten times a second.
+   */
+  public synchronized void closeIfShort() {
+    Map<Session, Progress> next = new HashMap<>();
+    if (work.waiting() > 0 || work.available() < 0) {
+      holders().forEach(session -> closeIfStalled(session, next));
+    }
+    progress = next;
+    if (excess() > 0) {
+      closeLargest();
     }
   }
 
-  private static boolean keepsMuch(Session session) {
-    return session.namesBytes() + session.queuedBytes() > KEPT_MUCH_BYTES;
+  private void closeIfStalled(Session session, Map<Session, Progress> next) {
+    count(session);
+    long unsent = session.output().pendingBytes();
+    boolean isToSend = session.buffers().awaitsInput && session.halt() == Session.Halt.NONE;
+    if (session.peer() != Session.Peer.CLIENT || !(isToSend || unsent >= WorkMemory.LARGE_BYTES)) {
+      return;
+    }
+    Progress now = new Progress(session.buffers().receivedBytes, unsent, clock.monotonicMillis());
+    Progress last = progress.getOrDefault(session, now);
+    long moved = now.receivedBytes - last.receivedBytes + Math.abs(unsent - last.unsentBytes);
+    if (moved < WorkMemory.LARGE_BYTES && now.atMillis - last.atMillis >= STALL_MILLIS) {
+      evict(session);
+    } else {
+      next.put(session, moved < WorkMemory.LARGE_BYTES ? last : now);
+    }
   }
 
   /**
@@ -229,42 +198,20 @@ public final class ClientMemory {
   public boolean mayKeepName(Session session) {
     if (++session.namesAsked % NAMES_PER_CHECK == 0) {
       update(session);
-      closeIfHeapIsExhausted();
-      // What closed clients have kept is freed only by their event loops.
-      boolean isHoarding = session.namesBytes() > budget.transientMax() / 4 && Heap.isShort();
-      if (isHoarding || (keepsMuch(session) && Heap.isExhausted())) {
-        evict(session);
-      }
     }
     return !session.isCutOff();
   }
 
-  /** Whether there is room for a client to block on so many keys, with a command of this size. */
-  public boolean mayBlock(int keys, long commandBytes) {
-    long bytes = BlockedClient.memory(keys, commandBytes);
-    if (bytes <= BlockedClient.UNCOUNTED_MAX) {
-      return true;
-    }
-    long closingBytes =
-        closing.stream()
-            .map(Session::waiter)
-            .filter(Objects::nonNull)
-            .mapToLong(BlockedClient::memory)
-            .sum();
-    return bytes <= bound() && closingBytes <= bound() / 8 && Heap.hasReserveFor(bytes);
-  }
-
   /** Recomputes what all clients hold, and closes those that have not logged in in time. */
   public void updateAll() {
-    closing.removeIf(session -> session.waiter() == null);
+
     int seconds = settings.get(AUTH_TIMEOUT);
     if (seconds > 0) {
       logins.closeOverdue(seconds * 1000L);
     }
     holders().forEach(this::count);
-    unsentSince.keySet().removeIf(session -> session.heldBytes.get() == GONE);
-    if (total.get() > limit()) {
-      makeRoom();
+    if (total.get() > wantedLimit()) {
+      closeLargest();
     }
   }
 
@@ -281,20 +228,13 @@ public final class ClientMemory {
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
     setRestoring(session, false);
-    boolean unused = stopCounting(session);
-    if (unsentSince.remove(session) != null || freeing.contains(session)) {
-      freeingUntilMillis = clock.monotonicMillis() + SLOW_MILLIS;
-      freeing.remove(session);
-    }
+    stopCounting(session);
   }
 
-  /** Returns whether the client has been counted until now. */
-  private boolean stopCounting(Session session) {
+  private void stopCounting(Session session) {
     tracked.remove(session);
     session.endPendingLogin();
-    long held = session.heldBytes.getAndSet(GONE);
-    add(session, -Math.max(0, held));
-    return held != GONE;
+    add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
   }
 
   private void count(Session session) {
@@ -314,11 +254,7 @@ public final class ClientMemory {
     if (session.heldBytes.get() == GONE) {
       return;
     }
-    if (session.isHttp && session.output().pendingBytes() > LARGE_RESPONSE_BYTES) {
-      unsentSince.putIfAbsent(session, clock.monotonicMillis());
-    } else if (session.isHttp) {
-      unsentSince.remove(session);
-    }
+
     long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
       if (session.heldBytes.compareAndSet(old, bytes)) {
@@ -336,10 +272,6 @@ public final class ClientMemory {
     }
   }
 
-  private long limit() {
-    return Math.min(bound(), wantedLimit());
-  }
-
   /** The value of maxmemory-clients: bytes, or a percentage of maxmemory as a negative number. */
   private long wantedLimit() {
     long wanted = settings.get(MAXMEMORY_CLIENTS);
@@ -350,104 +282,58 @@ public final class ClientMemory {
     return wanted == 0 ? Long.MAX_VALUE : wanted;
   }
 
-  private synchronized void makeRoom() {
+  private synchronized void closeLargest() {
     holders().forEach(this::count);
     long wanted = wantedLimit();
-    evict(wanted, true);
-    evict(boundWithLargest(), false);
+    // Redis's limit does not know of users.
+    evict(
+        total.get() - wanted,
+        each -> each.isNoEvict() || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
+        each -> "");
+    // A reply that refers to a stored value keeps it alive once it has been deleted.
+    boolean retains = budget.bytes(Part.RETAINED) > total.get();
+    // A request that has been admitted, and is arriving, is not at fault.
+    evict(
+        excess(),
+        each ->
+            each.heldBytes.get()
+                - (each.buffers().awaitsInput ? each.buffers().queryCapacity : 0)
+                + (retains ? each.output().pendingBytes() - each.output().chargedBytes() : 0),
+        Session::user);
+    evict(excess() - budget.bytes(Part.RETAINED), each -> each.heldBytes.get(), Session::user);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
 
   /**
-   * Closes the slow readers of the HTTP port, whose responses are on the heap, until the rest is no
-   * more than may displace keys.
-   *
-   * @return whether responses hold more than that, or have just been dropped
+   * Closes the largest clients of the group that holds most, until this many bytes are free: a
+   * user's many small connections give way before another's large one.
    */
-  public synchronized boolean closeSlowReaders() {
-    long now = clock.monotonicMillis();
-    // A response may lie in a pooled array of twice its length.
-    long tolerated = budget.transientMax() + 2 * replies.promptBytes();
-    List<Holder> readers =
-        unsentSince.keySet().stream()
-            .map(each -> new Holder(each, each.heldBytes.get(), each.output().pendingBytes()))
-            .sorted(Comparator.comparingLong(Holder::unsent).reversed())
-            .toList();
-    long excess = readers.stream().mapToLong(Holder::unsent).sum() - tolerated;
-    for (Holder reader : readers) {
-      if (excess > 0 && now - unsentSince.getOrDefault(reader.session, now) >= SLOW_MILLIS) {
-        excess -= reader.unsent;
-        evict(reader);
-      }
-    }
-    return excess > 0 || !freeing.isEmpty() || now < freeingUntilMillis;
-  }
-
-  private void evict(long limit, boolean sparing) {
-    if (total.get() <= limit) {
+  private void evict(long bytes, ToLongFunction<Session> size, Function<Session, String> groupOf) {
+    if (bytes <= 0) {
       return;
     }
-    // When slow readers have used up the allowance, a client that is sending a value is not at
-    // fault.
-    long unsent =
-        holders()
-            .filter(each -> each.pendingLogin() == null)
-            .mapToLong(each -> each.output().chargedBytes())
-            .sum();
-    boolean readersFirst = !sparing && unsent > total.get() / 2;
-    ToLongFunction<Holder> size = holder -> readersFirst ? holder.unsent : holder.bytes;
-    Predicate<Session> isCandidate =
-        session -> !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT);
-    // Redis's limit does not know of users.
-    evict(limit, isCandidate, size, sparing ? session -> "" : Session::user);
-  }
-
-  /**
-   * Closes clients whose requests have stalled, until this many bytes are free; none while they
-   * hold only a small part of the allowance.
-   */
-  public synchronized void closeStalled(long bytes) {
-    long now = clock.monotonicMillis();
-    Predicate<Session> hasStalled = session -> session.hasStalled(now);
-    long held = holders().filter(hasStalled).mapToLong(session -> session.heldBytes.get()).sum();
-    if (held > Math.min(bound(), budget.spare()) / 8) {
-      evict(total.get() - bytes, hasStalled, Holder::bytes, Session::user);
-    }
-  }
-
-  /**
-   * Closes the largest candidates of the group that holds most: a user's many small connections
-   * give way before another's large one.
-   */
-  private void evict(
-      long limit,
-      Predicate<Session> isCandidate,
-      ToLongFunction<Holder> size,
-      Function<Session, String> groupOf) {
-    List<Holder> candidates =
-        holders()
-            .filter(isCandidate)
-            .map(
-                session ->
-                    new Holder(session, session.heldBytes.get(), session.output().chargedBytes()))
-            .filter(holder -> holder.bytes > 0)
-            .sorted(Comparator.comparingLong(size).reversed())
-            .toList();
     Map<String, Deque<Holder>> groups = new HashMap<>();
     Map<String, Long> sums = new HashMap<>();
-    for (Holder holder : candidates) {
-      String group = groupOf.apply(holder.session);
-      groups.computeIfAbsent(group, any -> new ArrayDeque<>()).add(holder);
-      sums.merge(group, size.applyAsLong(holder), Long::sum);
-    }
-    while (total.get() > limit && !sums.isEmpty()) {
+    holders()
+        .filter(session -> session.heldBytes.get() != GONE && session.pendingLogin() == null)
+        .map(session -> new Holder(session, size.applyAsLong(session)))
+        .filter(holder -> holder.bytes > 0)
+        .sorted(Comparator.comparingLong(Holder::bytes).reversed())
+        .forEach(
+            holder -> {
+              String group = groupOf.apply(holder.session);
+              groups.computeIfAbsent(group, any -> new ArrayDeque<>()).add(holder);
+              sums.merge(group, holder.bytes, Long::sum);
+            });
+    for (long left = bytes; left > 0 && !sums.isEmpty(); ) {
       String group = Collections.max(sums.entrySet(), Map.Entry.comparingByValue()).getKey();
       Holder largest = requireNonNull(groups.get(group)).poll();
       if (largest == null) {
         sums.remove(group);
       } else {
-        sums.merge(group, -size.applyAsLong(largest), Long::sum);
+        sums.merge(group, -largest.bytes, Long::sum);
+        left -= largest.bytes;
         evict(largest);
       }
     }
@@ -456,7 +342,7 @@ public final class ClientMemory {
   /** Closes a client for the memory that it holds. */
   public synchronized void evict(Session session) {
     if (!session.isCutOff()) {
-      evict(new Holder(session, session.heldBytes.get(), 0));
+      evict(new Holder(session, session.heldBytes.get()));
     }
   }
 
@@ -473,13 +359,7 @@ public final class ClientMemory {
                 .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
         holder.bytes);
     session.cutOff();
-    if (session.waiter() != null) {
-      closing.add(session);
-    }
-    boolean holdsResponse = unsentSince.remove(session) != null && freeing.add(session);
-    if (!stopCounting(session) && holdsResponse) {
-      freeing.remove(session); // its connection has ended meanwhile
-    }
+    stopCounting(session);
     evicted.incrementAndGet();
     evictedAtMillis = clock.monotonicMillis();
     session.output().close(false);

@@ -91,14 +91,6 @@ public interface ClientOutput {
     sent.run();
   }
 
-  /**
-   * Whether a command whose reply may be large has to wait, since replies like it pile up on the
-   * heap. See {@link io.hydrion.memory.LargeReplies#defers}.
-   */
-  default boolean defersReply(long sinceMillis, Runnable retry) {
-    return false;
-  }
-
   /** Runs a task when what has been sent so far has left, or has failed to. */
   default void whenSent(Runnable task) {
     execute(task);

@@ -532,13 +532,6 @@ public final class Session implements LogTags.Source {
     return namesBytes + prefixBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
   }
 
-  /** Whether the server has waited for long for more of a request that holds memory. */
-  public boolean hasStalled(long monotonicMillis) {
-    return monotonicMillis >= buffers().stallsAtMillis
-        && halt() == Halt.NONE
-        && buffers().queryBytes + queuedBytes() > 0;
-  }
-
   /** Counts a watched key or a subscription that has been added or removed. */
   synchronized void countName(ByteKey name, boolean isNew) {
     int bytes = NAME_BYTES + name.bytes().length;

@@ -1,8 +1,7 @@
 package io.hydrion.sketch;
 
 import io.hydrion.memory.Heap;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.NoMemoryException;
 import java.util.function.Supplier;
 
 /**
@@ -40,7 +39,7 @@ public final class Allowance {
         Long.MAX_VALUE,
         (bytes, more) -> {
           if (more > bytesMax - bytes) {
-            throw new StoreFullException("the value would not fit into maxmemory");
+            throw new NoMemoryException("the value would not fit into maxmemory");
           }
         });
   }
@@ -64,23 +63,28 @@ public final class Allowance {
   }
 
   /** Throws unless a value that takes some bytes may take more. */
-  void requireRoom(long bytes, long more) {
+  void requireBytes(long bytes, long more) {
     room.require(bytes, more);
-    if (Heap.isExhausted()) { // by many small values
-      throw StoreFullException.beforeChanges(more);
-    }
   }
 
   /**
    * Allocates more bytes for a value that takes some already.
    *
-   * @throws StoreFullException when there is no room
+   * @throws NoMemoryException when there is no room
    */
   <T> T allocate(long bytes, long more, Supplier<T> allocation) {
     if (more > Heap.capacity()) {
-      throw new StoreFullException("the value would not fit into the heap");
+      throw new NoMemoryException("the value would not fit into the heap");
     }
-    requireRoom(bytes, more);
-    return Copies.make(more, allocation);
+    requireBytes(bytes, more);
+    // A value may consist of many short arrays.
+    T made =
+        bytes + more > Heap.UNCHECKED_MAX && !Heap.fits(more, more)
+            ? null
+            : Heap.tryAllocate(more, allocation);
+    if (made == null) {
+      throw NoMemoryException.forData(more);
+    }
+    return made;
   }
 }

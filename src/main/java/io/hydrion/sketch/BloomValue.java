@@ -124,8 +124,8 @@ public final class BloomValue extends ScalableFilter {
 
   @Override
   public boolean mayContain(byte[] a, int off, int len, Allowance allowance) {
-    long hash = MurmurHash2.hash64(a, off, len, MurmurHash2.FACTOR_64);
-    return mayContain(hash, MurmurHash2.hash64(a, off, len, hash), allowance);
+    long hash = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, MurmurHash2.FACTOR_64);
+    return mayContain(hash, MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash), allowance);
   }
 
   private boolean mayContain(long hash, long stride, Allowance allowance) {
@@ -141,8 +141,8 @@ public final class BloomValue extends ScalableFilter {
 
   /** Adds an item unless it seems to be there. Nothing has changed if this throws. */
   public Addition add(byte[] a, int off, int len, Allowance allowance) {
-    long hash = MurmurHash2.hash64(a, off, len, MurmurHash2.FACTOR_64);
-    long stride = MurmurHash2.hash64(a, off, len, hash);
+    long hash = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, MurmurHash2.FACTOR_64);
+    long stride = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash);
     if (mayContain(hash, stride, allowance)) {
       return Addition.PRESENT;
     }

@@ -128,7 +128,7 @@ public final class CuckooValue extends ScalableFilter {
   /** Hashes an item, and pays for looking at its buckets. */
   private long hash(byte[] a, int off, int len, Allowance allowance) {
     allowance.spend(2L * bucketSize * tables.size());
-    return MurmurHash2.hash64(a, off, len, 0);
+    return MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, 0);
   }
 
   private static int fingerprint(long hash) {

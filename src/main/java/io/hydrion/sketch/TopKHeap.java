@@ -1,7 +1,6 @@
 package io.hydrion.sketch;
 
-import io.hydrion.memory.Heap;
-import io.hydrion.store.arena.Copies;
+import io.hydrion.memory.Copies;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.util.Bytes;
@@ -121,7 +120,7 @@ final class TopKHeap {
   }
 
   private static long bytesOf(byte @Nullable [] item) {
-    return item == null ? 0 : (long) ITEM_OVERHEAD + Heap.arrayLength(item.length);
+    return item == null ? 0 : (long) ITEM_OVERHEAD + item.length;
   }
 
   /** The places of the items that have a count, from the highest count down. */

@@ -79,7 +79,7 @@ public final class TopKValue extends Sketch {
   public byte @Nullable [] add(byte[] a, int off, int len, int occurrences, Allowance allowance) {
     long fingerprint = fingerprint(a, off, len, allowance);
     allowance.requireSteps(depth * occurrences * STEPS_PER_DECAY);
-    allowance.requireRoom(bytes(), len);
+    allowance.requireBytes(bytes(), len);
     byte[] copy =
         len > SHORT_ITEM_MAX
             ? allowance.allocate(bytes(), len, () -> Bytes.copy(a, off, len))

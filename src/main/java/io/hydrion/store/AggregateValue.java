@@ -1,10 +1,12 @@
 package io.hydrion.store;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * A value with several elements. A flyweight: {@link #open} points it at an entry, whose value it
@@ -63,7 +65,7 @@ public abstract class AggregateValue implements Value {
   static AggregateValue of(Partition partition, Entry copy, Arena blocks) {
     AggregateValue value = partition.types().create(NO_OWNER, partition, copy);
     value.overflow.build(partition, blocks, copy.valueLength);
-    System.arraycopy(copy.chunk, copy.valueOffset, value.overflow.root(), 0, copy.valueLength);
+    Buffers.copy(copy.chunk, copy.valueOffset, value.overflow.root(), 0, copy.valueLength);
     return value;
   }
 
@@ -116,7 +118,7 @@ public abstract class AggregateValue implements Value {
    * Copies all elements of this value, which is linked.
    *
    * @param to a value under construction
-   * @throws StoreFullException when there is no room; everything copied has been freed then
+   * @throws NoMemoryException when there is no room; everything copied has been freed then
    */
   public abstract void copyTo(OverflowBlocks to);
 
@@ -128,7 +130,7 @@ public abstract class AggregateValue implements Value {
   }
 
   /** The array that contains the record. */
-  protected byte[] record() {
+  protected ByteBuffer record() {
     return keyEntry.chunk;
   }
 
@@ -140,7 +142,7 @@ public abstract class AggregateValue implements Value {
   /**
    * Turns the record, which is packed or missing, into the root of completed blocks.
    *
-   * @throws StoreFullException when there is no room; the caller must then free the blocks
+   * @throws NoMemoryException when there is no room; the caller must then free the blocks
    */
   protected void link(OverflowBlocks built) {
     resize(Encoding.LINKED, rootBytes());
@@ -148,8 +150,8 @@ public abstract class AggregateValue implements Value {
   }
 
   private void putRoot(OverflowBlocks built) {
-    byte[] root = built.root();
-    System.arraycopy(root, 0, record(), keyEntry.valueOffset, root.length);
+    ByteBuffer root = built.root();
+    Buffers.copy(root, 0, record(), keyEntry.valueOffset, root.capacity());
     overflow.open(partition, keyEntry);
   }
 
@@ -160,7 +162,7 @@ public abstract class AggregateValue implements Value {
         : overflow.bytes() > OverflowBlocks.OWN_FROM) {
       try {
         moveParts();
-      } catch (StoreFullException full) { // it stays where it is
+      } catch (NoMemoryException full) { // it stays where it is
       }
     }
   }

@@ -2,10 +2,13 @@ package io.hydrion.store;
 
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Span;
 import io.hydrion.store.arena.ArenaImage;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,19 +21,32 @@ public final class BeforeImage {
   private final Partition partition;
   private final Entry imageEntry = new Entry();
   private byte[] key = Bytes.EMPTY;
-  private byte[] record;
+
+  /** A copy of the record, unless that is a string that stays in its span. */
+  private byte[] copy = Bytes.EMPTY;
+
+  private @Nullable Span span;
   private final long bytes;
   private @Nullable ArenaImage blocks;
   private @Nullable Value value;
   private boolean isClosed;
 
-  private BeforeImage(int database, Partition partition, Entry of, int bytes, byte[] record) {
+  private BeforeImage(int database, Partition partition, Entry of) {
     this.database = database;
     this.partition = partition;
-    this.record = record;
-
-    System.arraycopy(of.chunk, of.base, record, 0, bytes);
-    imageEntry.load(record, 0, of.element());
+    int bytes = of.recordBytes();
+    if (of.isString() && partition.shareableSpan(of) instanceof Span shared) {
+      span = shared.retain();
+      imageEntry.load(of.chunk, of.base, of.element());
+    } else {
+      byte[] taken = BufferPool.tryTake(bytes);
+      if (taken == null) {
+        throw NoMemoryException.forWork(bytes);
+      }
+      copy = taken;
+      Buffers.copy(of.chunk, of.base, copy, 0, bytes);
+      imageEntry.load(ByteBuffer.wrap(copy), 0, of.element());
+    }
     value = of.isObject() ? partition.object(of).capture() : null;
     this.bytes =
         bytes
@@ -48,18 +64,11 @@ public final class BeforeImage {
   }
 
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
-    if (!Heap.hasRoomFor(captureBytes(partition, entry))) {
-      return null;
-    }
-    int bytes = entry.recordBytes();
-    byte[] record = BufferPool.tryTake(bytes);
-    if (record == null) {
-      return null;
-    }
     try {
-      return new BeforeImage(database, partition, entry, bytes, record);
-    } catch (StoreFullException noRoomForTheObject) {
-      byte[] unused = BufferPool.release(record);
+      return Heap.fits(captureBytes(partition, entry))
+          ? new BeforeImage(database, partition, entry)
+          : null;
+    } catch (NoMemoryException e) {
       return null;
     }
   }
@@ -95,7 +104,8 @@ public final class BeforeImage {
    * Null when there is no memory for it.
    */
   public static @Nullable BeforeImage of(int database, Partition partition, Entry entry) {
-    if (entry.isLinked() && !Heap.hasRoomFor(partition.arenaOf(entry).reservedBytes())) {
+    if (entry.isLinked()
+        && partition.arenaOf(entry).reservedBytes() > partition.shard().slabs().availableBytes()) {
       return null;
     }
     BeforeImage image = ofRecord(database, partition, entry);
@@ -141,7 +151,7 @@ public final class BeforeImage {
   public boolean isOf(Partition ofPartition, Entry of) {
     return partition == ofPartition
         && key.length == of.keyLength
-        && Bytes.equal(key, 0, of.keyBytes, of.keyOffset, key.length);
+        && Bytes.equal(key, 0, of.keyBytes(), of.keyOffset, key.length);
   }
 
   /** The size of the record and its value in bytes. */
@@ -154,7 +164,11 @@ public final class BeforeImage {
     isClosed = true;
     value = null;
     imageEntry.clear();
-    record = BufferPool.release(record);
+    copy = BufferPool.release(copy);
+    if (span != null) {
+      span.release();
+      span = null;
+    }
     if (blocks != null) {
       blocks.close();
     }

@@ -3,8 +3,8 @@ package io.hydrion.store;
 import io.hydrion.config.value.StoreOptions.Compression;
 import io.hydrion.config.value.StoreOptions.Engine;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.DefragStep;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.tier.CuckooFilter;
 import io.hydrion.store.tier.DiskTier;
@@ -15,6 +15,7 @@ import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import it.unimi.dsi.fastutil.longs.LongIterator;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -195,7 +196,7 @@ public final class ColdKeys {
         id,
         entry.slot,
         entry.hash,
-        entry.keyBytes,
+        entry.keyBytes(),
         entry.keyOffset,
         entry.keyLength,
         partition.seed());
@@ -294,7 +295,7 @@ public final class ColdKeys {
       try {
         stubbable.insert(entry.slot & slotMask, entry.element());
         stubbableCount++;
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         // It stays in memory until it is written again.
       }
     }
@@ -458,7 +459,7 @@ public final class ColdKeys {
     }
     try {
       if (bodyLength(entry) < 0) {
-        if (bytes > PIECE && !entry.isString() && !Heap.hasReserveFor(3 * bytes)) {
+        if (bytes > PIECE && !entry.isString() && !Heap.fits(3 * bytes)) {
           return false;
         }
         write(entry, how.compression);
@@ -467,7 +468,7 @@ public final class ColdKeys {
       }
       leave(entry, how.engine);
       return true;
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       return false;
     }
   }
@@ -476,7 +477,7 @@ public final class ColdKeys {
   private void write(Entry entry, Compression compression) {
     partition.beforeChange(entry); // a snapshot of the disk that has begun lacks it
     byte[] body = ColdRecord.body(partition, entry, compression, serializer);
-    byte[] stub = ColdRecord.stub(partition, entry, body.length).chunk;
+    byte[] stub = ColdRecord.stub(partition, entry, body.length).chunk.array();
     TierKey key = keyOf(entry);
     int at = 0;
     try {
@@ -563,7 +564,7 @@ public final class ColdKeys {
   /** The stub at the start of an entry on disk. */
   private Entry parse(TierKey key, byte[] stored) {
     Entry stub = new Entry();
-    stub.load(stored, 0, KeyIndex.element(key.hash(), -1));
+    stub.load(ByteBuffer.wrap(stored), 0, KeyIndex.element(key.hash(), -1));
     stub.slot = key.slot();
     return stub;
   }
@@ -575,7 +576,7 @@ public final class ColdKeys {
     if (stub != null
         && !(stub.keyLength == of.keyLength
             && Bytes.equal(
-                stub.keyBytes, stub.keyOffset, of.keyBytes, of.keyOffset, of.keyLength))) {
+                stub.keyBytes(), stub.keyOffset, of.keyBytes(), of.keyOffset, of.keyLength))) {
       throw TierException.damaged("an entry belongs to another key");
     }
     return stub;
@@ -585,7 +586,7 @@ public final class ColdKeys {
   private void open(DiskTier.View from, Entry stub, BiConsumer<Partition, Entry> to) {
     int length = ColdRecord.bodyLength(stub);
     if (length <= PIECE) {
-      ColdRecord.open(partition, stub, stub.chunk, stub.recordBytes(), serializer, to);
+      ColdRecord.open(partition, stub, stub.chunk.array(), stub.recordBytes(), serializer, to);
       return;
     }
     byte[] body = ColdRecord.allocate(length);
@@ -725,7 +726,7 @@ public final class ColdKeys {
         TierKey.start(id, slot, below),
         stub ->
             partition.findInMemory(
-                    probe.key(stub.keyBytes, stub.keyOffset, stub.keyLength, slot, stub.hash))
+                    probe.key(stub.keyBytes(), stub.keyOffset, stub.keyLength, slot, stub.hash))
                 || visitor.test(stub));
   }
 
@@ -761,7 +762,7 @@ public final class ColdKeys {
     BooleanSupplier wantsMore =
         () ->
             stubs.size() < count
-                && stubs.stream().mapToLong(Entry::keyLength).sum() < Heap.uncheckedMax() / 2;
+                && stubs.stream().mapToLong(Entry::keyLength).sum() < Heap.UNCHECKED_MAX;
     Predicate<Entry> collector =
         stub ->
             stubs.add(ColdRecord.withAccess(stub, readAccess(stub))) && wantsMore.getAsBoolean();

@@ -1,13 +1,12 @@
 package io.hydrion.store;
 
 import io.hydrion.config.value.StoreOptions.Compression;
-import io.hydrion.memory.Heap;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Copies;
 import io.hydrion.store.tier.Compressor;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The forms of a value that commands cannot use as it is.
@@ -27,15 +26,11 @@ public final class ColdRecord {
   private static final int VALUE_LENGTH = 2;
   private static final int PLAIN_LENGTH = 6;
   private static final int HEAD = 10;
-  private static final int SMALL = 64 * 1024;
 
   /** Shorter values gain too little, and longer ones would hold a lock for too long. */
   private static final int COMPRESSED_MIN = 128;
 
   private static final int COMPRESSED_MAX = 4 << 20;
-
-  /** A codec may copy its input, and then its output to an array of the right length. */
-  private static final int COMPRESSOR_COPIES = 3;
 
   private static final Compression[] CODECS = Compression.values();
 
@@ -50,14 +45,7 @@ public final class ColdRecord {
   private ColdRecord() {}
 
   static byte[] allocate(int length) {
-    return required(Heap.tryBytes(length), length);
-  }
-
-  private static byte[] required(byte @Nullable [] array, int length) {
-    if (array == null) {
-      throw StoreFullException.beforeChanges(length);
-    }
-    return array;
+    return Copies.make(length, () -> new byte[length]);
   }
 
   /** The body of a record that is no stub. */
@@ -66,27 +54,31 @@ public final class ColdRecord {
       return entry.copyValue();
     } else if (entry.isLinked() || entry.isObject()) {
       byte[] bytes = serializer.write(partition, entry);
-      return body(entry, codec, bytes, 0, bytes.length);
+      return body(entry, codec, ByteBuffer.wrap(bytes), 0, bytes.length);
     }
+    return flatBody(entry, codec);
+  }
+
+  private static byte[] flatBody(Entry entry, Compression codec) {
     return body(entry, codec, entry.chunk, entry.valueOffset, entry.valueBytes());
   }
 
-  private static byte[] body(Entry entry, Compression codec, byte[] a, int off, int len) {
+  private static byte[] body(Entry entry, Compression codec, ByteBuffer a, int off, int len) {
     boolean tries = codec != Compression.NONE && len >= COMPRESSED_MIN && len <= COMPRESSED_MAX;
     byte[] compressed =
         tries
-            ? Copies.make(
-                (long) COMPRESSOR_COPIES * len, () -> Compressor.compress(codec, a, off, len))
-            : a;
+            ? Copies.make(2L * len, () -> Compressor.compress(codec, Buffers.copy(a, off, len)))
+            : Bytes.EMPTY;
     boolean pays = tries && HEAD + compressed.length <= len - len / 8;
     int length = HEAD + (pays ? compressed.length : len);
-    // It may use the heap's reserve, or a full heap could not be relieved.
-    byte[] body = length < SMALL ? new byte[length] : required(Heap.tryBytes(length, true), length);
+
+    byte[] body = allocate(length);
     body[0] = (byte) entry.encoding().id();
     body[CODEC] = (byte) (pays ? codec : Compression.NONE).ordinal();
     Bytes.putInt(body, VALUE_LENGTH, entry.valueLength);
     Bytes.putInt(body, PLAIN_LENGTH, len);
-    System.arraycopy(pays ? compressed : a, pays ? 0 : off, body, HEAD, body.length - HEAD);
+    Buffers.copy(
+        pays ? ByteBuffer.wrap(compressed) : a, pays ? 0 : off, body, HEAD, body.length - HEAD);
     return body;
   }
 
@@ -106,9 +98,9 @@ public final class ColdRecord {
         && (encoding == Encoding.RAW || encoding == Encoding.TYPED)
         && entry.valueLength >= COMPRESSED_MIN
         && entry.valueLength <= COMPRESSED_MAX) {
-      byte[] body = body(entry, codec, entry.chunk, entry.valueOffset, entry.valueBytes());
+      byte[] body = flatBody(entry, codec);
       if (staysCompressed(body, 0)) {
-        Entry compressed = copy(entry, Encoding.COMPRESSED, body, 0, body.length);
+        Entry compressed = copy(entry, Encoding.COMPRESSED, ByteBuffer.wrap(body), 0, body.length);
         partition.storeCopy(entry, partition, compressed, entry.access());
       }
     }
@@ -117,11 +109,11 @@ public final class ColdRecord {
   /** A record outside all partitions, with the key and settings of another. */
   private static Entry detached(Entry like, Encoding encoding, int length) {
     Entry entry =
-        new Entry().key(like.keyBytes, like.keyOffset, like.keyLength, like.slot, like.hash);
+        new Entry().key(like.keyBytes(), like.keyOffset, like.keyLength, like.slot, like.hash);
     long expireAt = like.expireAt();
     long fieldsAt = like.fieldsExpireAt();
     int flags = Entry.flagsFor(like.keyLength, length, expireAt, fieldsAt);
-    byte[] record = allocate(Entry.recordBytes(flags, like.keyLength, length));
+    ByteBuffer record = ByteBuffer.wrap(allocate(Entry.recordBytes(flags, like.keyLength, length)));
     int layout = like.type().id() | encoding.id() << 4;
     int newer = like.flags() & Entry.NEWER;
     entry.create(record, 0, like.address, layout, like.access(), length, expireAt, fieldsAt, newer);
@@ -129,9 +121,9 @@ public final class ColdRecord {
     return entry;
   }
 
-  private static Entry copy(Entry like, Encoding encoding, byte[] a, int off, int len) {
+  private static Entry copy(Entry like, Encoding encoding, ByteBuffer a, int off, int len) {
     Entry entry = detached(like, encoding, len);
-    System.arraycopy(a, off, entry.chunk, entry.valueOffset, len);
+    Buffers.copy(a, off, entry.chunk, entry.valueOffset, len);
     return entry;
   }
 
@@ -139,9 +131,9 @@ public final class ColdRecord {
   static Entry stub(Partition partition, Entry entry, int bodyLength) {
     byte[] name = entry.isObject() ? Bytes.of(entry.typeName()) : Bytes.EMPTY;
     Entry stub = detached(entry, Encoding.COLD, STUB_BYTES + name.length);
-    Bytes.putInt(stub.chunk, stub.valueOffset, bodyLength);
-    Bytes.putLong(stub.chunk, stub.valueOffset + 4, SizeHistogram.sizeOf(partition, entry));
-    System.arraycopy(name, 0, stub.chunk, stub.valueOffset + STUB_BYTES, name.length);
+    Buffers.putInt(stub.chunk, stub.valueOffset, bodyLength);
+    Buffers.putLong(stub.chunk, stub.valueOffset + 4, SizeHistogram.sizeOf(partition, entry));
+    Buffers.copy(name, 0, stub.chunk, stub.valueOffset + STUB_BYTES, name.length);
     return stub;
   }
 
@@ -153,14 +145,14 @@ public final class ColdRecord {
   }
 
   static int bodyLength(Entry stub) {
-    return Bytes.getInt(stub.chunk, stub.valueOffset);
+    return Buffers.getInt(stub.chunk, stub.valueOffset);
   }
 
   /** The size of the value of a stub or of a compressed string, for the {@link SizeHistogram}. */
   static long size(Entry entry) {
     return entry.isCold()
-        ? Bytes.getLong(entry.chunk, entry.valueOffset + 4)
-        : Bytes.getInt(entry.chunk, entry.valueOffset + VALUE_LENGTH);
+        ? Buffers.getLong(entry.chunk, entry.valueOffset + 4)
+        : Buffers.getInt(entry.chunk, entry.valueOffset + VALUE_LENGTH);
   }
 
   /** A compressed string as a record outside all partitions, which can only be read. */
@@ -173,18 +165,20 @@ public final class ColdRecord {
     entry.load(decompressed(entry).chunk, 0, entry.element());
   }
 
-  private static Entry flat(Entry like, byte[] body, int off, int len) {
-    Encoding encoding = Encoding.of(body[off]);
-    int n = Bytes.getInt(body, off + PLAIN_LENGTH);
+  private static Entry flat(Entry like, ByteBuffer body, int off, int len) {
+    Encoding encoding = Encoding.of(Buffers.get(body, off));
+    int n = Buffers.getInt(body, off + PLAIN_LENGTH);
     Entry entry = detached(like, Encoding.RAW, n);
-    decompress(body, off, len, entry.chunk, entry.valueOffset);
-    entry.reshape(like.type().id() | encoding.id() << 4, Bytes.getInt(body, off + VALUE_LENGTH));
+    decompress(body, off, len, entry.chunk.array(), entry.valueOffset);
+    entry.reshape(like.type().id() | encoding.id() << 4, Buffers.getInt(body, off + VALUE_LENGTH));
     return entry;
   }
 
-  private static void decompress(byte[] body, int off, int len, byte[] into, int at) {
-    int n = Bytes.getInt(body, off + PLAIN_LENGTH);
-    Compressor.decompress(CODECS[body[off + CODEC]], body, off + HEAD, len - HEAD, into, at, n);
+  private static void decompress(ByteBuffer body, int off, int len, byte[] into, int at) {
+    int n = Buffers.getInt(body, off + PLAIN_LENGTH);
+    byte[] from = body.hasArray() ? body.array() : Copies.of(body, off, len);
+    int start = body.hasArray() ? off : 0;
+    Compressor.decompress(CODECS[from[start + CODEC]], from, start + HEAD, len - HEAD, into, at, n);
   }
 
   /**
@@ -201,10 +195,10 @@ public final class ColdRecord {
     int len = bodyLength(stub);
     Encoding encoding = Encoding.of(body[off]);
     if (staysCompressed(body, off)) {
-      to.accept(partition, copy(stub, Encoding.COMPRESSED, body, off, len));
+      to.accept(partition, copy(stub, Encoding.COMPRESSED, ByteBuffer.wrap(body), off, len));
     } else if (encoding == Encoding.LINKED || encoding == Encoding.HANDLE) {
       byte[] bytes = allocate(Bytes.getInt(body, off + PLAIN_LENGTH));
-      decompress(body, off, len, bytes, 0);
+      decompress(ByteBuffer.wrap(body), off, len, bytes, 0);
       serializer.read(
           bytes,
           (draft, built) ->
@@ -212,7 +206,7 @@ public final class ColdRecord {
                   draft,
                   copy(stub, built.encoding(), built.chunk, built.valueOffset, built.valueLength)));
     } else {
-      to.accept(partition, flat(stub, body, off, len));
+      to.accept(partition, flat(stub, ByteBuffer.wrap(body), off, len));
     }
   }
 }

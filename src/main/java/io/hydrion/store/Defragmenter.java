@@ -1,8 +1,6 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.Fragmentation.Effort;
-import io.hydrion.memory.SlabAllocator;
-import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
 import org.jspecify.annotations.Nullable;
 
@@ -12,10 +10,7 @@ import org.jspecify.annotations.Nullable;
  * command.
  */
 public final class Defragmenter {
-  /*
-   * A round has two phases. The first goes through the partitions, and moves blocks out of the
-   * sparse chunks of each (PartitionDefrag). The second moves whole chunks out of sparse slabs.
-   */
+  // A round goes through the partitions, and moves blocks out of the sparse chunks of each.
 
   /** The work of a step of about 0.2 ms. */
   public static final int STEP_WORK = 4096;
@@ -44,7 +39,6 @@ public final class Defragmenter {
   }
 
   private final Keyspace keyspace;
-  private final SlabAllocator slabs;
   private final DefragStep step = new DefragStep();
   private volatile Counts counts = new Counts(0, 0, 0, 0);
 
@@ -53,16 +47,12 @@ public final class Defragmenter {
   private long hitsBeforeRound;
 
   // The position in the round.
-  private boolean movesChunks;
   private int shardIndex;
   private int database;
   private @Nullable PartitionDefrag pass;
-  private int arenaNumber;
-  private int chunkIndex;
 
-  Defragmenter(Keyspace keyspace, SlabAllocator slabs) {
+  Defragmenter(Keyspace keyspace) {
     this.keyspace = keyspace;
-    this.slabs = slabs;
   }
 
   /** The counts since the start. */
@@ -83,7 +73,7 @@ public final class Defragmenter {
     }
     try {
       for (step.begin(work); database < keyspace.databases(); database++) {
-        if (!(movesChunks ? moveChunks(shard) : moveBlocks(shard))) {
+        if (!moveBlocks(shard)) {
           return Progress.WORKING;
         }
       }
@@ -93,7 +83,7 @@ public final class Defragmenter {
     }
     database = 0;
     shardIndex = (shardIndex + 1) % keyspace.shardCount();
-    return shardIndex == 0 ? endPhase() : Progress.WORKING;
+    return shardIndex == 0 ? endRound() : Progress.WORKING;
   }
 
   private boolean moveBlocks(Shard shard) {
@@ -108,28 +98,7 @@ public final class Defragmenter {
     return true;
   }
 
-  private boolean moveChunks(Shard shard) {
-    Partition partition = shard.partition(database);
-    for (; partition != null && arenaNumber <= partition.ownArenas().highest(); arenaNumber++) {
-      Arena arena = arenaNumber == 0 ? partition.arena() : partition.ownArenas().get(arenaNumber);
-      chunkIndex = arena == null ? 0 : arena.moveChunks(chunkIndex, step);
-      if (chunkIndex != 0) {
-        return false;
-      }
-    }
-    arenaNumber = 0;
-    chunkIndex = 0;
-    return true;
-  }
-
-  private Progress endPhase() {
-    if (movesChunks) {
-      slabs.endEvacuation();
-    }
-    movesChunks = !movesChunks && slabs.beginEvacuation(effort);
-    if (movesChunks) {
-      return Progress.WORKING;
-    }
+  private Progress endRound() {
     boolean isIdle = step.hits == hitsBeforeRound && nextEffort == Effort.NORMAL;
     hitsBeforeRound = step.hits;
     effort = nextEffort;

@@ -1,11 +1,13 @@
 package io.hydrion.store;
 
-import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.Copies;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +48,9 @@ public final class Entry {
   private static final int NARROW_VALUE_MAX = 0xffff;
   static final int ACCESS_MASK = 0xffffff;
 
-  byte[] keyBytes = Bytes.EMPTY;
+  /** Null after {@link #load}, until somebody needs the key as an array. */
+  private byte @Nullable [] keyBytes = Bytes.EMPTY;
+
   int keyOffset;
   int keyLength;
   int slot;
@@ -54,7 +58,7 @@ public final class Entry {
 
   public int address;
   int position;
-  public byte[] chunk = Bytes.EMPTY;
+  public ByteBuffer chunk = Buffers.EMPTY;
   int base;
   long header;
   public int valueOffset;
@@ -84,8 +88,19 @@ public final class Entry {
     return this;
   }
 
+  /** The array that contains the key. That of a scanned record is copied, while it is valid. */
   public byte[] keyBytes() {
-    return keyBytes;
+    byte[] known = keyBytes;
+    if (known == null) {
+      known = Buffers.copy(chunk, storedKeyOffset(), keyLength);
+      keyBytes = known;
+    }
+    return known;
+  }
+
+  /** Where the record has its key, in {@link #bytes}. */
+  public int storedKeyOffset() {
+    return valueOffset - keyLength;
   }
 
   public int keyOffset() {
@@ -97,14 +112,16 @@ public final class Entry {
   }
 
   public byte[] copyKey() {
-    return Bytes.copy(keyBytes, keyOffset, keyLength);
+    return keyBytes == null
+        ? Buffers.copy(chunk, storedKeyOffset(), keyLength)
+        : Bytes.copy(keyBytes, keyOffset, keyLength);
   }
 
   /** As above, for callers that keep many names; null when the heap has no room. */
   public byte @Nullable [] tryCopyKey() {
-    byte[] copy = BufferPool.tryAllocate(keyLength);
+    byte[] copy = Heap.tryBytes(keyLength);
     if (copy != null) {
-      System.arraycopy(keyBytes, keyOffset, copy, 0, keyLength);
+      System.arraycopy(keyBytes(), keyOffset, copy, 0, keyLength);
     }
     return copy;
   }
@@ -126,8 +143,8 @@ public final class Entry {
   /** Points at nothing, so that no unused array is kept alive. */
   public void clear() {
     absent();
-    if (chunk != Bytes.EMPTY) {
-      chunk = Bytes.EMPTY;
+    if (chunk != Buffers.EMPTY) {
+      chunk = Buffers.EMPTY;
     }
     if (keyBytes != Bytes.EMPTY) {
       keyBytes = Bytes.EMPTY;
@@ -168,14 +185,14 @@ public final class Entry {
   }
 
   int handle() {
-    return Bytes.getInt(chunk, valueOffset);
+    return Buffers.getInt(chunk, valueOffset);
   }
 
   /** The type as clients see it. */
   public String typeName() {
     int name = isCold() ? ColdRecord.STUB_BYTES : Integer.BYTES;
     return type() == ValueType.OBJECT
-        ? Bytes.string(chunk, valueOffset + name, valueLength - name)
+        ? Buffers.string(chunk, valueOffset + name, valueLength - name)
         : type().text();
   }
 
@@ -193,7 +210,7 @@ public final class Entry {
   }
 
   /** The array that contains the value. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return chunk;
   }
 
@@ -215,7 +232,7 @@ public final class Entry {
 
   /** When the key expires, in ms since the epoch; {@link Partition#NEVER} when it does not. */
   public long expireAt() {
-    return hasExpiry() ? Bytes.getLong(chunk, base + (isWide(header) ? 16 : 8)) : Partition.NEVER;
+    return hasExpiry() ? Buffers.getLong(chunk, base + (isWide(header) ? 16 : 8)) : Partition.NEVER;
   }
 
   /** Whether the value is a hash that has fields with an expiry. */
@@ -234,7 +251,7 @@ public final class Entry {
    */
   public long fieldsExpireAt() {
     return exists() && hasFieldExpiry()
-        ? Bytes.getLong(chunk, fieldsExpiryOffset())
+        ? Buffers.getLong(chunk, fieldsExpiryOffset())
         : Partition.NEVER;
   }
 
@@ -253,7 +270,7 @@ public final class Entry {
     header =
         header & ~((long) ACCESS_MASK << ACCESS_SHIFT)
             | (long) (bits & ACCESS_MASK) << ACCESS_SHIFT;
-    Bytes.putLong(chunk, base, header);
+    Buffers.putLong(chunk, base, header);
   }
 
   /** The record's address in its partition's arena, which stays the same until the record moves. */
@@ -277,14 +294,14 @@ public final class Entry {
 
   private int trailerLength() {
     return (header >>> 4 & 0xf) == Encoding.TYPED.id()
-        ? Short.BYTES + Bytes.getShort(chunk, valueOffset + valueLength)
+        ? Short.BYTES + Buffers.getShort(chunk, valueOffset + valueLength)
         : 0;
   }
 
   /** The media type of a string; empty when it has none. */
   public byte[] contentType() {
     int n = trailerLength() - Short.BYTES;
-    return n < 0 ? Bytes.EMPTY : Bytes.copy(chunk, valueOffset + valueLength + Short.BYTES, n);
+    return n < 0 ? Bytes.EMPTY : Buffers.copy(chunk, valueOffset + valueLength + Short.BYTES, n);
   }
 
   int flags() {
@@ -314,11 +331,11 @@ public final class Entry {
   /**
    * Whether the record at a position in a chunk has this entry's key; if so, points at the record.
    */
-  boolean matches(byte[] inChunk, int at, int atAddress) {
-    long h = Bytes.getLong(inChunk, at);
+  boolean matches(ByteBuffer inChunk, int at, int atAddress) {
+    long h = Buffers.getLong(inChunk, at);
     int n = keyLength(inChunk, at, h);
     int body = at + headBytes(h);
-    if (n != keyLength || !Bytes.equal(inChunk, body, keyBytes, keyOffset, n)) {
+    if (n != keyLength || !Buffers.equal(inChunk, body, keyBytes(), keyOffset, n)) {
       return false;
     }
     pointInto(inChunk);
@@ -334,8 +351,8 @@ public final class Entry {
    * The position of the value of the record at a position in a chunk if it has blocks outside the
    * record, else -1; for readers without the lock.
    */
-  static int linkedValue(byte[] inChunk, int at) {
-    long h = Bytes.getLong(inChunk, at);
+  static int linkedValue(ByteBuffer inChunk, int at) {
+    long h = Buffers.getLong(inChunk, at);
     if ((h >>> 4 & 0xf) != Encoding.LINKED.id()) {
       return -1;
     }
@@ -347,41 +364,41 @@ public final class Entry {
     return recordBytes((int) (header >>> FLAGS_SHIFT), 0, 0);
   }
 
-  private static int keyLength(byte[] chunk, int at, long header) {
+  private static int keyLength(ByteBuffer chunk, int at, long header) {
     return isWide(header)
-        ? Bytes.getInt(chunk, at + 8)
+        ? Buffers.getInt(chunk, at + 8)
         : (int) (header >>> KEY_LENGTH_SHIFT) & 0xff;
   }
 
-  private static int valueLength(byte[] chunk, int at, long header) {
-    return isWide(header) ? Bytes.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
+  private static int valueLength(ByteBuffer chunk, int at, long header) {
+    return isWide(header) ? Buffers.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
   }
 
   /** Storing a reference costs a write barrier. */
-  private void pointInto(byte[] newChunk) {
+  private void pointInto(ByteBuffer newChunk) {
     if (chunk != newChunk) {
       chunk = newChunk;
     }
   }
 
   /** Points at the record of an index element, and its key. */
-  void load(byte[] inChunk, int at, long element) {
-    long h = Bytes.getLong(inChunk, at);
+  void load(ByteBuffer inChunk, int at, long element) {
+    long h = Buffers.getLong(inChunk, at);
     pointInto(inChunk);
     base = at;
     address = KeyIndex.address(element);
     hash = (int) (element >>> 32);
     header = h;
-    keyBytes = inChunk;
-    keyOffset = at + headBytes(h);
+    keyBytes = null;
+    keyOffset = 0;
     keyLength = keyLength(inChunk, at, h);
-    valueOffset = keyOffset + keyLength;
+    valueOffset = at + headBytes(h) + keyLength;
     valueLength = valueLength(inChunk, at, h);
   }
 
   /** Writes the header and key of a new record at a position in a chunk, and points there. */
   void create(
-      byte[] inChunk,
+      ByteBuffer inChunk,
       int at,
       int atAddress,
       int typeAndEncoding,
@@ -398,22 +415,22 @@ public final class Entry {
             | (long) (access & ACCESS_MASK) << ACCESS_SHIFT;
     int body = at + 8;
     if (wide) {
-      Bytes.putInt(inChunk, body, keyLength);
-      Bytes.putInt(inChunk, body + 4, n);
+      Buffers.putInt(inChunk, body, keyLength);
+      Buffers.putInt(inChunk, body + 4, n);
       body += 8;
     } else {
       h |= (long) keyLength << KEY_LENGTH_SHIFT | (long) n << VALUE_LENGTH_SHIFT;
     }
     if ((flags & TTL) != 0) {
-      Bytes.putLong(inChunk, body, expireAt);
+      Buffers.putLong(inChunk, body, expireAt);
       body += 8;
     }
     if ((flags & FIELD_TTL) != 0) {
-      Bytes.putLong(inChunk, body, fieldsExpireAt);
+      Buffers.putLong(inChunk, body, fieldsExpireAt);
       body += 8;
     }
-    Bytes.putLong(inChunk, at, h);
-    System.arraycopy(keyBytes, keyOffset, inChunk, body, keyLength);
+    Buffers.putLong(inChunk, at, h);
+    Buffers.copy(keyBytes(), keyOffset, inChunk, body, keyLength);
     pointInto(inChunk);
     base = at;
     address = atAddress;
@@ -430,26 +447,26 @@ public final class Entry {
   /** Flips one of the bits of {@link #EPOCHS}, or {@link #NEWER}. */
   void flipFlag(int flag) {
     header ^= (long) flag << FLAGS_SHIFT;
-    Bytes.putLong(chunk, base, header);
+    Buffers.putLong(chunk, base, header);
   }
 
   /** Changes the value's length, type and encoding in place; the header must have room for them. */
   void reshape(int typeAndEncoding, int n) {
     header = header & ~0xffL | typeAndEncoding & 0xffL;
     if (isWide(header)) {
-      Bytes.putInt(chunk, base + 12, n);
+      Buffers.putInt(chunk, base + 12, n);
     } else {
       header = header & (1L << VALUE_LENGTH_SHIFT) - 1 | (long) n << VALUE_LENGTH_SHIFT;
     }
     valueLength = n;
-    Bytes.putLong(chunk, base, header);
+    Buffers.putLong(chunk, base, header);
   }
 
   void storeFieldsExpireAt(long at) {
-    Bytes.putLong(chunk, fieldsExpiryOffset(), at);
+    Buffers.putLong(chunk, fieldsExpiryOffset(), at);
   }
 
   void storeExpireAt(long expireAt) {
-    Bytes.putLong(chunk, base + (isWide(header) ? 16 : 8), expireAt);
+    Buffers.putLong(chunk, base + (isWide(header) ? 16 : 8), expireAt);
   }
 }

@@ -1,8 +1,8 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
-import io.hydrion.store.arena.StoreFullException;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
@@ -62,7 +62,7 @@ final class ExpiryIndex {
   /**
    * Adds an element that is not present yet.
    *
-   * @throws StoreFullException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no room for it; nothing has changed then
    */
   void add(Arena arena, int toSlot, long element, long at) {
     KeyIndex to = index;

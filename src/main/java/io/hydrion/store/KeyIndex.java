@@ -1,12 +1,13 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragStep;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.HashCommon;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.nio.ByteBuffer;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 
@@ -76,12 +77,12 @@ final class KeyIndex {
     return (1 << (table & LOG_MASK)) - 1;
   }
 
-  private static long get(byte[] chunk, int base, int position) {
-    return Bytes.getLong(chunk, base + (position << 3));
+  private static long get(ByteBuffer chunk, int base, int position) {
+    return Buffers.getLong(chunk, base + (position << 3));
   }
 
-  private static void put(byte[] chunk, int base, int position, long element) {
-    Bytes.putLong(chunk, base + (position << 3), element);
+  private static void put(ByteBuffer chunk, int base, int position, long element) {
+    Buffers.putLong(chunk, base + (position << 3), element);
   }
 
   /** How many keys a slot has. */
@@ -99,7 +100,7 @@ final class KeyIndex {
     long table = tables[slot];
     if (table != 0) {
       int tableAddress = (int) (table >>> 32);
-      byte[] chunk = arena.chunk(tableAddress);
+      ByteBuffer chunk = arena.chunk(tableAddress);
       int base = arena.offset(tableAddress);
       int mask = mask(table);
       int hash = entry.hash;
@@ -134,13 +135,13 @@ final class KeyIndex {
   long peek(int slot, int hash) {
     long table = tables[slot];
     int tableAddress = (int) (table >>> 32);
-    byte[] chunk = table == 0 ? null : arena.chunkOrNull(tableAddress);
+    ByteBuffer chunk = table == 0 ? null : arena.chunkOrNull(tableAddress);
     if (chunk == null) {
       return 0;
     }
     int base = arena.offsetOrAny(tableAddress);
     int mask = mask(table);
-    if (base + (mask + 1 << 3) > chunk.length) {
+    if (base + (mask + 1 << 3) > chunk.capacity()) {
       return 0;
     }
     int at = home(hash, mask);
@@ -173,7 +174,7 @@ final class KeyIndex {
     return add(arena.chunk(address), arena.offset(address), mask(table), element);
   }
 
-  private static int add(byte[] chunk, int base, int mask, long element) {
+  private static int add(ByteBuffer chunk, int base, int mask, long element) {
     int at = home(hash(element), mask);
     while (get(chunk, base, at) != 0) {
       at = (at + 1) & mask;
@@ -185,18 +186,18 @@ final class KeyIndex {
   /** Moves a slot's elements to a table of {@code 1 << log} places. */
   private void resize(int slot, int log) {
     if (log > LOG_MAX) {
-      throw new StoreFullException("a slot holds at most " + (1 << LOG_MAX) / 4 * 3 + " keys");
+      throw new NoMemoryException("a slot holds at most " + (1 << LOG_MAX) / 4 * 3 + " keys");
     }
     long old = tables[slot];
     int address = arena.allocate(8 << log);
-    byte[] chunk = arena.chunk(address);
+    ByteBuffer chunk = arena.chunk(address);
     int base = arena.offset(address);
-    java.util.Arrays.fill(chunk, base, base + (8 << log), (byte) 0);
+    Buffers.fill(chunk, base, base + (8 << log), (byte) 0);
     tableBytes += 8L << log;
     int mask = (1 << log) - 1;
     if (old != 0) {
       int oldAddress = (int) (old >>> 32);
-      byte[] from = arena.chunk(oldAddress);
+      ByteBuffer from = arena.chunk(oldAddress);
       int oldBase = arena.offset(oldAddress);
       for (int i = mask(old); i >= 0; i--) {
         long element = get(from, oldBase, i);
@@ -237,7 +238,7 @@ final class KeyIndex {
     long table = tables[slot] - (1L << SIZE_SHIFT);
     tables[slot] = table;
     int address = (int) (table >>> 32);
-    byte[] chunk = arena.chunk(address);
+    ByteBuffer chunk = arena.chunk(address);
     int base = arena.offset(address);
     int mask = mask(table);
     int hole = position;
@@ -262,7 +263,7 @@ final class KeyIndex {
   private void shrink(int slot, int log) {
     try {
       resize(slot, log);
-    } catch (StoreFullException e) { // the large table stays in use
+    } catch (NoMemoryException e) { // the large table stays in use
     }
   }
 
@@ -273,7 +274,7 @@ final class KeyIndex {
       return -1;
     }
     int address = (int) (table >>> 32);
-    byte[] chunk = arena.chunk(address);
+    ByteBuffer chunk = arena.chunk(address);
     int base = arena.offset(address);
     int mask = mask(table);
     int at = home(hash(element), mask);
@@ -297,7 +298,7 @@ final class KeyIndex {
       return 0;
     }
     int address = (int) (table >>> 32);
-    byte[] chunk = arena.chunk(address);
+    ByteBuffer chunk = arena.chunk(address);
     int base = arena.offset(address);
     int mask = mask(table);
     int bucket = (int) cursor & mask;

@@ -41,7 +41,7 @@ public final class Keyspace {
    * @param seed the secret of the key hash
    */
   public Keyspace(int shardCount, int databases, long seed, TypeRegistry types) {
-    this(shardCount, databases, seed, types, new SlabAllocator());
+    this(shardCount, databases, seed, types, new SlabAllocator(null));
   }
 
   /** As above, with the memory of the caller's allocator. */
@@ -60,7 +60,7 @@ public final class Keyspace {
     locks = new ShardLocks(shards);
     touched = new long[1];
     this.slabs = slabs;
-    defragmenter = new Defragmenter(this, slabs);
+    defragmenter = new Defragmenter(this);
   }
 
   public int shardCount() {
@@ -258,6 +258,11 @@ public final class Keyspace {
       sum += shard.memory();
     }
     return sum;
+  }
+
+  /** The length of the spans that all keys have; only exact while nothing changes. */
+  public long reservedBytes() {
+    return sum(Partition::reservedBytes);
   }
 
   /** Bytes of the arrays that every partition has, beyond those of 16 databases; for any thread. */

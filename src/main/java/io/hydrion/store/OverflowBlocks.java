@@ -1,9 +1,10 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * The blocks of a value that does not fit into its record, and the root, whose fields refer to
@@ -36,7 +37,7 @@ public final class OverflowBlocks {
   private Arena arena;
 
   /** The root of a value without a record. */
-  private byte[] root = Bytes.EMPTY;
+  private ByteBuffer root = Buffers.EMPTY;
 
   private boolean hasRecord;
 
@@ -55,8 +56,8 @@ public final class OverflowBlocks {
     if (ownerEntry != ofEntry) {
       ownerEntry = ofEntry;
     }
-    if (root != Bytes.EMPTY) {
-      root = Bytes.EMPTY;
+    if (root != Buffers.EMPTY) {
+      root = Buffers.EMPTY;
     }
     hasRecord = true;
     Arena of = partition.arenaOf(ownerEntry);
@@ -69,7 +70,7 @@ public final class OverflowBlocks {
   public void build(Partition inPartition, Arena inArena, int rootBytes) {
     partition = inPartition;
     hasRecord = false;
-    root = new byte[rootBytes];
+    root = ByteBuffer.allocate(rootBytes);
     arena = inArena;
   }
 
@@ -83,7 +84,7 @@ public final class OverflowBlocks {
   }
 
   /** The root of a value under construction. */
-  public byte[] root() {
+  public ByteBuffer root() {
     return root;
   }
 
@@ -93,7 +94,7 @@ public final class OverflowBlocks {
   }
 
   /** The array that contains a block. */
-  public byte[] chunk(int address) {
+  public ByteBuffer chunk(int address) {
     return arena.chunk(address);
   }
 
@@ -111,20 +112,20 @@ public final class OverflowBlocks {
    * Relocates the block whose address is stored at a position, and nowhere else; returns the
    * address.
    */
-  public int relocateAt(byte[] array, int at, int bytes, DefragCursor cursor) {
-    int address = relocate(Bytes.getInt(array, at), bytes, cursor);
-    Bytes.putInt(array, at, address);
+  public int relocateAt(ByteBuffer array, int at, int bytes, DefragCursor cursor) {
+    int address = relocate(Buffers.getInt(array, at), bytes, cursor);
+    Buffers.putInt(array, at, address);
     return address;
   }
 
   /**
    * Returns the address of a block of at least this many bytes.
    *
-   * @throws StoreFullException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no room for it; nothing has changed then
    */
   public int allocate(int bytes) {
     int address = arena.allocate(bytes);
-    arena.setBuffered(address, bytes);
+
     if (!isOwn()) {
       putInt(BYTES, getInt(BYTES) + Arena.blockBytes(bytes));
     }
@@ -159,39 +160,39 @@ public final class OverflowBlocks {
   /** A field of the root, by its offset. */
   public int getInt(int field) {
     return hasRecord
-        ? Bytes.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
-        : Bytes.getInt(root, field);
+        ? Buffers.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        : Buffers.getInt(root, field);
   }
 
   public void putInt(int field, int value) {
     if (hasRecord) {
-      Bytes.putInt(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
+      Buffers.putInt(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
-      Bytes.putInt(root, field, value);
+      Buffers.putInt(root, field, value);
     }
   }
 
   public long getLong(int field) {
     return hasRecord
-        ? Bytes.getLong(ownerEntry.chunk, ownerEntry.valueOffset + field)
-        : Bytes.getLong(root, field);
+        ? Buffers.getLong(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        : Buffers.getLong(root, field);
   }
 
   public void putLong(int field, long value) {
     if (hasRecord) {
-      Bytes.putLong(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
+      Buffers.putLong(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
-      Bytes.putLong(root, field, value);
+      Buffers.putLong(root, field, value);
     }
   }
 
   /** The number of the value's own arena in a root; 0: none. */
-  static int ownArena(byte[] chunk, int rootOffset) {
-    return Bytes.getInt(chunk, rootOffset + OWN);
+  static int ownArena(ByteBuffer chunk, int rootOffset) {
+    return Buffers.getInt(chunk, rootOffset + OWN);
   }
 
   /** Sets the number of the value's own arena in a root; 0: none. */
-  static void setOwnArena(byte[] chunk, int rootOffset, int number) {
-    Bytes.putInt(chunk, rootOffset + OWN, number);
+  static void setOwnArena(ByteBuffer chunk, int rootOffset, int number) {
+    Buffers.putInt(chunk, rootOffset + OWN, number);
   }
 }

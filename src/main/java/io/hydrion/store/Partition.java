@@ -2,17 +2,20 @@ package io.hydrion.store;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Span;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
 import io.hydrion.store.arena.DefragStep;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
 import io.hydrion.store.tier.TierKey;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -78,6 +81,7 @@ public final class Partition {
   private int newer;
   private boolean mayHaveConsumers;
   private boolean isDropped;
+  private @Nullable Offer offered;
 
   /** The slots that have had a linked value since they were last empty. */
   private final BitSet linkedSlots = new BitSet();
@@ -274,9 +278,9 @@ public final class Partition {
           expireAt,
           access,
           false);
-      System.arraycopy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
+      Buffers.copy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
     }
-    Bytes.putInt(entry.chunk, entry.valueOffset, objects.add(value));
+    Buffers.putInt(entry.chunk, entry.valueOffset, objects.add(value));
   }
 
   /** Counts the new size of an object that has changed in place. */
@@ -286,7 +290,7 @@ public final class Partition {
 
   private void takeObject(Entry entry) {
     objects.remove(entry.handle());
-    Bytes.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);
+    Buffers.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);
   }
 
   /** Bytes of the index tables. */
@@ -328,9 +332,9 @@ public final class Partition {
 
   /** The index element at such an address; 0 when there is none. */
   long prefetchBucket(int address) {
-    byte[] chunk = arena.chunkOrNull(address);
+    ByteBuffer chunk = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
-    return chunk == null || at + 8 > chunk.length ? 0 : Bytes.getLong(chunk, at);
+    return chunk == null || at + 8 > chunk.capacity() ? 0 : Buffers.getLong(chunk, at);
   }
 
   /** The index element that the lookup of a key will probably find. */
@@ -340,11 +344,12 @@ public final class Partition {
 
   /** Continues after {@link #prefetchIndex}: reads the first two cache lines of a record. */
   int prefetchRecord(long element) {
-    byte[] chunk = arena.chunkOrNull(KeyIndex.address(element));
+    ByteBuffer chunk = arena.chunkOrNull(KeyIndex.address(element));
     int at = arena.offsetOrAny(KeyIndex.address(element));
-    return chunk == null || at >= chunk.length
+    return chunk == null || at >= chunk.capacity()
         ? 0
-        : chunk[at] + chunk[Math.min(at + CACHE_LINE, chunk.length - 1)];
+        : Buffers.get(chunk, at)
+            + Buffers.get(chunk, Math.min(at + CACHE_LINE, chunk.capacity() - 1));
   }
 
   /**
@@ -361,14 +366,14 @@ public final class Partition {
       int to,
       long[] places) {
     int address = KeyIndex.address(element);
-    byte[] chunk = arena.chunkOrNull(address);
+    ByteBuffer chunk = arena.chunkOrNull(address);
     int value = chunk == null ? -1 : Entry.linkedValue(chunk, arena.offsetOrAny(address));
     if (chunk == null || value < 0) {
       return 0;
     }
     int own = OverflowBlocks.ownArena(chunk, value);
     Arena of = own == 0 ? arena : ownArenas.get(own);
-    int root = Bytes.getInt(chunk, value + OverflowBlocks.ROOT);
+    int root = Buffers.getInt(chunk, value + OverflowBlocks.ROOT);
     return of == null ? 0 : prefetcher.prefetch(of, root, hashes, from, to, places);
   }
 
@@ -416,6 +421,35 @@ public final class Partition {
     store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
   }
 
+  private record Offer(Span span, int offset, int length) {}
+
+  /**
+   * Runs a step that {@linkplain #store stores} a string of this length. Its record is built around
+   * a range of a span if it can be, which then is its value.
+   *
+   * @param offset where the range begins in the span's buffer
+   */
+  public void offering(Span span, int offset, int length, Runnable step) {
+    offered = cold == null ? new Offer(span, offset, length) : null;
+    try {
+      step.run();
+    } finally {
+      offered = null;
+    }
+  }
+
+  /**
+   * The span of a large string that is never changed in place, so that a reply or a snapshot can
+   * refer to it; else null. Whatever edits a string stores it as {@link Encoding#EDITED} first,
+   * which copies a shared one.
+   */
+  public @Nullable Span shareableSpan(Entry entry) {
+    boolean isInArena = entry.chunk == arena.chunkOrNull(entry.address); // not a decompressed copy
+    return isInArena && entry.valueLength >= Arena.SHARED_MIN && entry.encoding() == Encoding.RAW
+        ? arena.spanOf(entry.address)
+        : null;
+  }
+
   /** As {@link #store}, for a string with a media type of less than 32 KiB; empty: none. */
   public void storeTyped(
       Entry entry, int n, byte[] contentType, long expireAt, int access, boolean keep) {
@@ -443,8 +477,8 @@ public final class Partition {
       int total = n + Short.BYTES + contentType.length;
       storeMarked(entry, type, Encoding.RAW, total, expireAt, NEVER, access, keep);
       int at = entry.valueOffset + n;
-      Bytes.putShort(entry.chunk, at, contentType.length);
-      System.arraycopy(contentType, 0, entry.chunk, at + Short.BYTES, contentType.length);
+      Buffers.putShort(entry.chunk, at, contentType.length);
+      Buffers.copy(contentType, 0, entry.chunk, at + Short.BYTES, contentType.length);
       entry.reshape(type.id() | Encoding.TYPED.id() << 4, n);
     }
     sizes.replace(old, from, type, type == ValueType.STRING ? n : SizeHistogram.NONE);
@@ -508,7 +542,7 @@ public final class Partition {
     int flags = Entry.flagsFor(entry.keyLength, n, expireAt, fieldsExpireAt) | epochs;
     int bytes = Entry.recordBytes(flags, entry.keyLength, n);
     if (bytes < 0 || bytes > Arena.BLOCK_MAX) {
-      throw new StoreFullException("a record holds at most 2 GiB");
+      throw new NoMemoryException("a record holds at most 2 GiB");
     }
     if (entry.address == 0) {
       insert(entry, layout, n, expireAt, fieldsExpireAt, access, bytes);
@@ -516,7 +550,10 @@ public final class Partition {
     }
     int oldBytes = entry.recordBytes();
     boolean releases = !keep && (entry.isLinked() || entry.isObject());
-    if (entry.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
+    if (entry.flags() == flags
+        && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)
+        && offered == null
+        && arena.isWritable(entry.address, bytes)) {
       if (releases) {
         releaseOverflow(entry);
       }
@@ -536,7 +573,7 @@ public final class Partition {
     int address;
     try {
       address = allocateFor(entry, expireAt, fieldsExpireAt, bytes);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (!keep || !shrinkInPlace(entry, layout, n, flags)) {
         throw full;
       }
@@ -576,21 +613,29 @@ public final class Partition {
     long element = KeyIndex.element(entry.hash, address);
     try {
       entry.position = keys.insert(entry.slot & slotMask, element);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       removeDeadlines(entry.slot, element, expireAt != NEVER, fieldsExpireAt != NEVER);
       arena.free(address, bytes);
       throw full;
     }
-    byte[] chunk = arena.chunk(address);
+    ByteBuffer chunk = arena.chunk(address);
     int at = arena.offset(address);
     entry.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
     size++;
   }
 
+  private int adoptOffered(Offer offer, int recordBytes) {
+    offered = null;
+    return arena.adopt(offer.span, offer.offset + offer.length - recordBytes, recordBytes);
+  }
+
   /** Allocates a block for a record of an entry's key, and notes its expiries. */
   private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
-    int address = arena.allocate(bytes);
-    arena.setBuffered(address, 2L * entry.keyLength);
+    int address = offered == null ? 0 : adoptOffered(offered, bytes);
+    if (address == 0) {
+      address = arena.allocate(bytes);
+    }
+
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
     }
@@ -605,7 +650,7 @@ public final class Partition {
       if (fieldsExpireAt != NEVER) {
         fieldExpiries.add(arena, local, element, fieldsExpireAt);
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       removeDeadlines(entry.slot, element, noted, false);
       arena.free(address, bytes);
       throw full;
@@ -637,12 +682,12 @@ public final class Partition {
     int oldAddress = entry.address;
     int oldValueOffset = entry.valueOffset;
     int kept = keep ? Math.min(n, entry.valueLength) : 0;
-    byte[] from = arena.chunk(oldAddress);
-    byte[] into = arena.chunk(address);
+    ByteBuffer from = arena.chunk(oldAddress);
+    ByteBuffer into = arena.chunk(address);
     int at = arena.offset(address);
     entry.create(
         into, at, address, typeAndEncoding, entry.access(), n, expireAt, fieldsExpireAt, epochs);
-    System.arraycopy(from, oldValueOffset, entry.chunk, entry.valueOffset, kept);
+    Buffers.copy(from, oldValueOffset, entry.chunk, entry.valueOffset, kept);
     arena.free(oldAddress, oldBytes);
     keys.replace(entry.slot & slotMask, entry.position, KeyIndex.element(entry.hash, address));
     if (hadExpiry || hadFieldExpiry) {
@@ -900,7 +945,8 @@ public final class Partition {
     return entry.isCold()
             && !findInMemory(
                 new Entry()
-                    .key(entry.keyBytes, entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
+                    .key(
+                        entry.keyBytes(), entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
         ? requireNonNull(cold).readAccess(entry)
         : entry.access();
   }
@@ -1004,7 +1050,9 @@ public final class Partition {
     for (int i = 0; i < sampled.size(); i++) {
       int address = KeyIndex.address(sampled.getLong(i));
       entry.position +=
-          arena.chunk(address)[arena.offset(address)]; // only so that the waits for memory overlap
+          arena
+              .chunk(address)
+              .get(arena.offset(address)); // only so that the waits for memory overlap
     }
     for (int i = 0; i < sampled.size(); i++) {
       load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
@@ -1103,11 +1151,11 @@ public final class Partition {
       return;
     }
     if (!from.isLinked()) {
-      byte[] value = from.chunk;
+      ByteBuffer value = from.chunk;
       int offset = from.valueOffset;
       int n = from.valueLength;
       storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), access, false);
-      System.arraycopy(value, offset, to.chunk, to.valueOffset, n);
+      Buffers.copy(value, offset, to.chunk, to.valueOffset, n);
       to.setAccess(access);
       if (!to.isString()) {
         sizes.change(to.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, to));
@@ -1120,11 +1168,7 @@ public final class Partition {
     AggregateValue value = AggregateValue.of(fromPartition, from);
     OverflowBlocks built = new OverflowBlocks(this, to);
     built.build(this, value.overflow.isOwn() ? newArena() : arena, value.rootBytes());
-    try {
-      value.copyTo(built);
-    } catch (StoreFullException full) { // nothing has changed, and the whole copy needs room
-      throw StoreFullException.beforeChanges(value.overflow.bytes());
-    }
+    value.copyTo(built);
     try {
       int n = value.rootBytes();
       long fieldsAt = from.fieldsExpireAt();
@@ -1138,7 +1182,7 @@ public final class Partition {
           access,
           false,
           Bytes.EMPTY);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       value.freeBuilt(built);
       throw full;
     }
@@ -1165,25 +1209,25 @@ public final class Partition {
       storeCopy(to, fromPartition, from, from.access());
       return;
     }
-    byte[] root = Bytes.copy(from.chunk, from.valueOffset, from.valueLength);
-    int own = OverflowBlocks.ownArena(root, 0);
+    byte[] root = Buffers.copy(from.chunk, from.valueOffset, from.valueLength);
+    int own = OverflowBlocks.ownArena(ByteBuffer.wrap(root), 0);
     storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), from.access(), false);
     fromPartition.sizes.change(
         from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
-    Bytes.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
+    Buffers.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas.remove(own);
     if (handedOver != null) {
       handedOver.moveTo(this::addMemory);
     }
-    putRoot(to, root, handedOver);
+    putRoot(to, ByteBuffer.wrap(root), handedOver);
     to.setAccess(from.access());
     setNewer(to, from.isNewer());
   }
 
-  private void putRoot(Entry entry, byte[] root, @Nullable Arena own) {
-    byte[] chunk = entry.chunk;
-    System.arraycopy(root, 0, chunk, entry.valueOffset, root.length);
+  private void putRoot(Entry entry, ByteBuffer root, @Nullable Arena own) {
+    ByteBuffer chunk = entry.chunk;
+    Buffers.copy(root, 0, chunk, entry.valueOffset, root.capacity());
     OverflowBlocks.setOwnArena(chunk, entry.valueOffset, own == null ? 0 : addOwnArena(own));
     sizes.change(entry.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, entry));
   }

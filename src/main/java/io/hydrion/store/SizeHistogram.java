@@ -1,6 +1,6 @@
 package io.hydrion.store;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +25,7 @@ final class SizeHistogram {
   static long sizeOf(Partition partition, Entry entry) {
     return switch (entry.encoding()) {
       case LINKED, INTEGERS -> AggregateValue.of(partition, entry).size();
-      case PACKED -> Bytes.getShort(entry.chunk, entry.valueOffset);
+      case PACKED -> Buffers.getShort(entry.chunk, entry.valueOffset);
 
       case HANDLE -> NONE;
       case COLD, COMPRESSED -> ColdRecord.size(entry);

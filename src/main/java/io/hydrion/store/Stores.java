@@ -274,7 +274,7 @@ public final class Stores {
       return define(next, false);
     }
     requireEmptyIfPersistenceChanges(next.number(), next.options());
-    requireRoomWithoutDisk(next);
+    requireFitWithoutDisk(next);
     boolean isChange = exists(next.number()) && !options(next.number()).equals(next.options());
     NamedStore store = define(next, false);
     if (isChange) {
@@ -284,7 +284,7 @@ public final class Stores {
   }
 
   /** Reads would otherwise evict keys, one by one, or take the store beyond its limit. */
-  private void requireRoomWithoutDisk(StoreDefinition next) {
+  private void requireFitWithoutDisk(StoreDefinition next) {
     if (exists(next.number())
         && of(next.number()) instanceof NamedStore store
         && store.isTiered()

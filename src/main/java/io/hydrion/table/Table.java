@@ -446,7 +446,7 @@ public final class Table {
     private void reserve(long bytes) {
       reserved += bytes;
       if (reserved >= UNCHECKED_MAX) {
-        if (!Heap.hasReserveFor(reserved)) {
+        if (!Heap.fits(reserved, reserved)) {
           throw new TableException(
               TableException.Reason.MEMORY, "no room on the heap for the table");
         }

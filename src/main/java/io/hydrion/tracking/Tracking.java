@@ -190,7 +190,7 @@ public final class Tracking {
     } else if (command.name().equals("sort_ro")) {
       for (int i = 2; i < arguments.argc(); i++) {
         for (int at = 0; at < arguments.length(i); at++) {
-          if (arguments.bytes()[arguments.offset(i) + at] == '*') {
+          if (arguments.bytes(i)[arguments.offset(i) + at] == '*') {
             return true;
           }
         }
@@ -204,7 +204,7 @@ public final class Tracking {
         command.keys(
             arguments,
             (i, flags) ->
-                to.accept(name(arguments.bytes(), arguments.offset(i), arguments.length(i))));
+                to.accept(name(arguments.bytes(i), arguments.offset(i), arguments.length(i))));
   }
 
   /** Copies a name, or enough of it to see that it is too long. */
@@ -322,7 +322,7 @@ public final class Tracking {
     long wanted = settings.get(TRACKING_TABLE_MAX_KEYS);
     keysMax = wanted == 0 ? Long.MAX_VALUE : wanted;
     tableBytesMax =
-        Math.min(Math.max(budget.transientMax(), TABLE_BYTES_MIN), budget.capacity() / 32);
+        Math.min(Math.max(budget.smallShare(), TABLE_BYTES_MIN), budget.capacity() / 32);
     queues.limit = tableBytesMax / 2;
     evict(EVICTIONS_PER_TICK);
   }

@@ -1,9 +1,16 @@
 package io.hydrion.util;
 
-/** Ranges of one array, by number. */
+import java.nio.ByteBuffer;
+
+/** Several ranges of bytes, by number. */
 public interface ByteRanges {
-  /** The array that contains all ranges. */
-  byte[] bytes();
+  /** The array that contains a range. For a large one that may be a copy. */
+  byte[] bytes(int i);
+
+  /** The buffer that contains a range, at the same offset; never a copy. */
+  default ByteBuffer buffer(int i) {
+    return ByteBuffer.wrap(bytes(i));
+  }
 
   int offset(int i);
 

@@ -1,5 +1,6 @@
 package io.hydrion.util;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -24,11 +25,11 @@ public final class NameBatch implements Iterable<byte[]> {
   }
 
   /** Copies a name, unless there is no room for it. */
-  public void add(byte[] a, int off, int len) {
+  public void add(ByteBuffer a, int off, int len) {
     if (!names.isEmpty() && bytes + len > BYTES_MAX) {
       overflowed = true;
     } else {
-      names.add(Bytes.copy(a, off, len));
+      names.add(Buffers.copy(a, off, len));
       bytes += bytesOf(len);
     }
   }

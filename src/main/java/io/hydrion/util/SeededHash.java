@@ -1,5 +1,6 @@
 package io.hydrion.util;
 
+import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 
 /**
@@ -55,6 +56,36 @@ public final class SeededHash {
     } else {
       x = 0;
       y = 0;
+    }
+    return fold(P1 ^ len, fold(x ^ secret, y ^ h));
+  }
+
+  /** As above, with the same result. */
+  public static long of(ByteBuffer a, int off, int len, long seed) {
+    if (a.hasArray()) {
+      return of(a.array(), a.arrayOffset() + off, len, seed);
+    }
+
+    long h = seed ^ P0;
+    long secret = fold(h, seed ^ P1);
+    int i = off;
+    int rest = len;
+    for (; rest > 16; rest -= 16, i += 16) {
+      h = fold(Buffers.getLong(a, i) ^ secret, Buffers.getLong(a, i + 8) ^ h);
+    }
+    long x = 0;
+    long y = 0;
+    if (rest >= 8) {
+      x = Buffers.getLong(a, i);
+      y = Buffers.getLong(a, i + rest - 8);
+    } else if (rest >= 4) {
+      x = Buffers.getInt(a, i);
+      y = Buffers.getInt(a, i + rest - 4);
+    } else if (rest > 0) {
+      x =
+          (a.get(i) & 0xff) << 16
+              | (a.get(i + (rest >> 1)) & 0xff) << 8
+              | (a.get(i + rest - 1) & 0xff);
     }
     return fold(P1 ^ len, fold(x ^ secret, y ^ h));
   }

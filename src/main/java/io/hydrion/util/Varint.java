@@ -1,5 +1,7 @@
 package io.hydrion.util;
 
+import java.nio.ByteBuffer;
+
 /**
  * Lengths in as few bytes as they need: seven bits a byte, the lowest first, the top bit set in all
  * but the last. None is negative or takes more than five bytes.
@@ -13,27 +15,27 @@ public final class Varint {
   }
 
   /** Writes a number, and returns the position after it. */
-  public static int put(byte[] a, int at, long n) {
+  public static int put(ByteBuffer a, int at, long n) {
     int i = at;
     long rest = n;
     while (rest >= 1 << 7) {
-      a[i++] = (byte) (rest | 0x80);
+      Buffers.put(a, i++, (byte) (rest | 0x80));
       rest >>>= 7;
     }
-    a[i++] = (byte) rest;
+    Buffers.put(a, i++, (byte) rest);
     return i;
   }
 
   /** The number at a position; {@link #size} returns how many bytes it took. */
-  public static long get(byte[] a, int at) {
-    int b = a[at];
+  public static long get(ByteBuffer a, int at) {
+    int b = Buffers.get(a, at);
     if (b >= 0) {
       return b;
     }
     long n = b & 0x7f;
     int i = at + 1;
     for (int shift = 7; ; shift += 7) {
-      b = a[i++];
+      b = Buffers.get(a, i++);
       n |= (long) (b & 0x7f) << shift;
       if (b >= 0) {
         return n;

@@ -3,6 +3,7 @@ package io.hydrion.algorithm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.TestSeed;
+import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
@@ -42,8 +43,12 @@ class BitsTest {
           found = i;
         }
       }
-      assertThat(Bits.countBits(a, off, first, last)).as("seed %d", seed).isEqualTo(count);
-      assertThat(Bits.find(a, off, first, last, one)).as("seed %d", seed).isEqualTo(found);
+      assertThat(Bits.countBits(ByteBuffer.wrap(a), off, first, last))
+          .as("seed %d", seed)
+          .isEqualTo(count);
+      assertThat(Bits.find(ByteBuffer.wrap(a), off, first, last, one))
+          .as("seed %d", seed)
+          .isEqualTo(found);
     }
   }
 
@@ -68,7 +73,7 @@ class BitsTest {
                   };
         }
         byte[] actual = into.clone();
-        Bits.combine(operator, actual, with, off, len);
+        Bits.combine(operator, actual, ByteBuffer.wrap(with), off, len);
         assertThat(actual).as("%s, seed %d", operator, seed).isEqualTo(expected);
       }
     }
@@ -83,7 +88,7 @@ class BitsTest {
       for (int k = random.nextInt(5); k >= 0; k--) {
         byte[] with = bytes(21);
         int len = random.nextInt(22);
-        Bits.countOnce(once, again, with, 0, len);
+        Bits.countOnce(once, again, ByteBuffer.wrap(with), 0, len);
         for (int i = 0; i < len * 8; i++) {
           counts[i] += bit(with, 0, i);
         }
@@ -115,13 +120,13 @@ class BitsTest {
       for (int i = offset; i < offset + width; i++) {
         expected = expected << 1 | (i < a.length * 8 ? bit(a, 0, i) : 0);
       }
-      assertThat(BitField.get(a, 0, a.length, offset, width))
+      assertThat(BitField.get(ByteBuffer.wrap(a), 0, a.length, offset, width))
           .as("seed %d", seed)
           .isEqualTo(expected);
       if (offset + width <= a.length * 8) {
         long value = random.nextLong();
         byte[] written = a.clone();
-        BitField.set(written, 0, offset, width, value);
+        BitField.set(ByteBuffer.wrap(written), 0, offset, width, value);
         for (int i = 0; i < a.length * 8; i++) {
           boolean inside = i >= offset && i < offset + width;
           long bit = inside ? value >>> (offset + width - 1 - i) & 1 : bit(a, 0, i);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -18,9 +19,10 @@ class LcsTest {
       byte[] a = text(random);
       byte[] b = text(random);
       List<Integer> expected = runs(a, b);
-      Lcs lcs = new Lcs(a, 0, a.length, b, 0, b.length);
+      Lcs lcs = new Lcs(ByteBuffer.wrap(a), 0, a.length, ByteBuffer.wrap(b), 0, b.length);
       assertThat(List.copyOf(lcs.find())).as("seed %d, round %d", seed, i).isEqualTo(expected);
-      assertThat(new Lcs(a, 0, a.length, b, 0, b.length).length()).isEqualTo(total(expected));
+      assertThat(new Lcs(ByteBuffer.wrap(a), 0, a.length, ByteBuffer.wrap(b), 0, b.length).length())
+          .isEqualTo(total(expected));
     }
   }
 
@@ -28,7 +30,8 @@ class LcsTest {
   void find_partOfAnArray_knowsOnlyThatPart() {
     byte[] a = Bytes.of("xxohmytextxx");
     byte[] b = Bytes.of("yymynewtextyy");
-    assertThat(new Lcs(a, 2, 8, b, 2, 9).find().toIntArray()).containsExactly(4, 5, 4, 2, 0, 2);
+    assertThat(new Lcs(ByteBuffer.wrap(a), 2, 8, ByteBuffer.wrap(b), 2, 9).find().toIntArray())
+        .containsExactly(4, 5, 4, 2, 0, 2);
   }
 
   private static byte[] text(SplittableRandom random) {

@@ -12,7 +12,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.testing.Integration;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
@@ -90,7 +90,7 @@ class ClusterInSyncTest extends TwoNodes {
               } else if (received.toString().endsWith("REDIS")) {
                 stall.await();
                 copiesWithoutRoom.incrementAndGet();
-                throw new StoreFullException("no room for the copy");
+                throw new NoMemoryException("no room for the copy");
               }
               int count = link.read((byte[]) args[0], (int) args[1], 1);
               received.append(new String((byte[]) args[0], (int) args[1], 1, ISO_8859_1));

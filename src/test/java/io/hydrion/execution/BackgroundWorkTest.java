@@ -8,6 +8,8 @@ import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Reservation;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.util.List;
@@ -39,10 +41,10 @@ class BackgroundWorkTest {
       MemoryBudget budget = engine.context().budget();
       TestClient client = new TestClient(engine);
       client.call("SLOW", LONG);
-      assertThat(budget.read(Part.WAITING)).isGreaterThan(2L * LONG.length());
+      assertThat(budget.bytes(Part.WAITING)).isGreaterThan(LONG.length());
       work.complete(null);
       assertThat(client.awaitReply()).isEqualTo("OK");
-      assertThat(budget.read(Part.WAITING)).isZero();
+      assertThat(budget.bytes(Part.WAITING)).isZero();
     }
   }
 
@@ -60,11 +62,13 @@ class BackgroundWorkTest {
       MemoryBudget budget = engine.context().budget();
       TestClient client = new TestClient(engine);
       client.call("TABLE.CREATE t SCHEMA 1 a I64".split(" "));
-      budget.register(Part.WAITING, budget::spare);
+      Reservation others = budget.work().reservation(Part.WAITING);
+      others.add(budget.work().max());
       assertThat(client.call((command + " " + LONG).split(" ")))
-          .isEqualTo("-OOM too many large commands are waiting; try again");
+          .isEqualTo("-" + NoMemoryException.WORK_ERROR);
       client.call("TABLE.DELETE", "t", "WHERE", "a = 1");
       assertThat(client.awaitReply()).isEqualTo(0L);
+      others.close();
     }
   }
 }

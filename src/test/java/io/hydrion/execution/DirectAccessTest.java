@@ -12,6 +12,7 @@ import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.util.Bytes;
 import java.lang.ref.WeakReference;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -20,18 +21,18 @@ class DirectAccessTest {
 
   @Test
   void slabOfADeletedKey_isNotKeptAlive() {
-    try (Engine engine = TestClient.newEngine(new ManualClock())) {
+    try (Engine engine = TestClient.newEngine(new ManualClock(), null)) {
       Keyspace keyspace = engine.context().keyspace();
       DirectAccess access = engine.directAccess();
       access.set(KEY, new byte[100_000], 0);
       assertThat(access.get(KEY)).hasSize(100_000);
-      WeakReference<byte[]> slab = new WeakReference<>(slabOfKey(keyspace));
+      WeakReference<ByteBuffer> slab = new WeakReference<>(slabOfKey(keyspace));
       new TestClient(engine).call("FLUSHALL");
       await()
           .atMost(Duration.ofSeconds(20))
           .until(
               () -> {
-                keyspace.slabs().releaseEmpty();
+                keyspace.slabs().purge();
                 System.gc();
                 return slab.refersTo(null);
               });
@@ -39,7 +40,7 @@ class DirectAccessTest {
     }
   }
 
-  private static byte[] slabOfKey(Keyspace keyspace) {
+  private static ByteBuffer slabOfKey(Keyspace keyspace) {
     Entry entry = new Entry().key(KEY, 0, KEY.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
     shard.lock();

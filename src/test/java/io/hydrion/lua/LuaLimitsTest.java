@@ -28,7 +28,7 @@ class LuaLimitsTest {
             }
 
             @Override
-            void collect(long bytes) {
+            void collect() {
               System.gc(); // stands in for a concurrent cycle
             }
           });

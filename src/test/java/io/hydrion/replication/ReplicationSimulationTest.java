@@ -70,7 +70,8 @@ class ReplicationSimulationTest {
               Map.of(),
               network,
               new SplittableRandom(port),
-              new SimulatedDisk(new Random(port)));
+              new SimulatedDisk(new Random(port)),
+              null);
       engine.setNetwork(network);
       network.add(port, engine);
       client = new TestClient(engine);

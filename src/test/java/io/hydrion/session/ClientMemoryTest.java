@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -20,6 +22,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class ClientMemoryTest {
+  private static final long MB = 1 << 20;
+
   private final Settings settings = new Settings(Config.defaults());
   private final ManualClock clock = new ManualClock();
   private final Engine engine =
@@ -69,21 +73,34 @@ class ClientMemoryTest {
     assertThat(settings.set("maxmemory-clients", value)).isNull();
   }
 
-  @Test
-  void closedReader_holdsItsResponse_untilItsEventLoopHasEndedIt() {
-    Client reader = new Client(0);
-    reader.session.isHttp = true;
-    reader.pending = 1 << 20;
-    memory.update(reader.session);
-    memory.evict(reader.session);
-    clock.advanceMillis(60_000);
-    memory.updateAll();
-    assertThat(memory.closeSlowReaders()).isTrue();
+  /** Makes all clients together fit into this many bytes. */
+  private void limitWork(long bytes) {
+    engine.context().budget().setLimits(1, bytes);
+  }
 
-    engine.backend().clients().disconnected(reader.session);
-    memory.update(reader.session); // late, as from another thread
-    clock.advanceMillis(1000);
-    assertThat(memory.closeSlowReaders()).isFalse();
+  @Test
+  void clientWithoutProgress_isClosedOnlyWhileOthersWait() {
+    limitWork(10 * MB);
+    Client stalled = new Client(4 * MB);
+    Client reading = new Client(4 * MB);
+    pass(2 * ClientMemory.STALL_MILLIS);
+    assertThat(stalled.closed).isFalse();
+
+    var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
+    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+    pass(0);
+    reading.pending -= MB;
+    pass(ClientMemory.STALL_MILLIS - 1);
+    assertThat(stalled.closed).isFalse();
+    pass(1);
+    assertThat(stalled.closed).isTrue();
+    assertThat(reading.closed).isFalse();
+    admission.end();
+  }
+
+  private void pass(long millis) {
+    clock.advanceMillis(millis);
+    memory.closeIfShort();
   }
 
   @Test
@@ -129,7 +146,8 @@ class ClientMemoryTest {
     assertThat(spared.closed).isFalse();
     Client other = new Client(1);
     assertThat(other.closed).as("the only one that may be closed").isTrue();
-    memory.setAvailable(2400);
+    limitWork(4 * MB);
+    spared.pending = 5 * MB;
     memory.update(spared.session);
     assertThat(spared.closed).isTrue();
   }
@@ -206,11 +224,11 @@ class ClientMemoryTest {
 
   @Test
   void manySmallClientsOfOneUser_areClosedBeforeALargeOneOfAnother() throws Exception {
-    memory.setAvailable(3 * 1000);
-    List<Client> crowd = Stream.generate(() -> new Client(100)).limit(9).toList();
+    limitWork(10 * MB + MB / 2);
+    List<Client> crowd = Stream.generate(() -> new Client(MB)).limit(9).toList();
     Client other = new Client(0);
     other.session.login(engine.context().users().guest("other", "+@all"));
-    other.pending = 300;
+    other.pending = 3 * MB;
     memory.update(other.session);
     assertThat(other.closed).isFalse();
     assertThat(crowd).filteredOn(each -> each.closed).hasSize(2);
@@ -218,10 +236,11 @@ class ClientMemoryTest {
 
   @Test
   void slowReaders_areClosedBeforeALargerClientThatIsSendingAValue() {
-    memory.setAvailable(3 * 1000);
-    List<Client> readers = Stream.generate(() -> new Client(100)).limit(9).toList();
+    limitWork(10 * MB + MB / 2);
+    List<Client> readers = Stream.generate(() -> new Client(MB)).limit(9).toList();
     Client writer = new Client(0);
-    writer.session.buffers().queryCapacity = 300;
+    writer.session.buffers().queryCapacity = 3 * MB;
+    writer.session.buffers().awaitsInput = true;
     memory.update(writer.session);
     assertThat(writer.closed).isFalse();
     assertThat(readers).filteredOn(reader -> reader.closed).hasSize(2);

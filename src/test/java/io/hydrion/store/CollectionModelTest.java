@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -18,14 +20,14 @@ import org.junit.jupiter.api.Test;
 class CollectionModelTest extends ModelTest {
 
   private SetValue set() {
-    findAfterDefragmenting(entry, key);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(key));
     SetValue set = new SetValue(this, partition, entry);
     set.open(partition, entry);
     return set;
   }
 
   private HashValue hash() {
-    findAfterDefragmenting(entry, key);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(key));
     HashValue hash = new HashValue(this, partition, entry);
     hash.open(partition, entry);
     return hash;
@@ -53,12 +55,14 @@ class CollectionModelTest extends ModelTest {
           byte[] bytes = Bytes.of(member);
           SetValue set = set();
           if (random.nextInt(100) < removals) {
-            assertThat(set.remove(bytes, 0, bytes.length)).isEqualTo(model.remove(member));
+            assertThat(set.remove(ByteBuffer.wrap(bytes), 0, bytes.length))
+                .isEqualTo(model.remove(member));
             if (set.isEmpty() && entry.exists()) {
               partition.delete(entry);
             }
           } else {
-            assertThat(set.add(bytes, 0, bytes.length)).isEqualTo(model.add(member));
+            assertThat(set.add(ByteBuffer.wrap(bytes), 0, bytes.length))
+                .isEqualTo(model.add(member));
           }
         }
         check(model);
@@ -82,20 +86,20 @@ class CollectionModelTest extends ModelTest {
     assertThat(set.size()).isEqualTo(model.size());
     CountedSizes.check(keyspace);
     Set<String> all = new HashSet<>();
-    set.forEach((a, at, n) -> assertThat(all.add(Bytes.string(a, at, n))).isTrue());
+    set.forEach((a, at, n) -> assertThat(all.add(Buffers.string(a, at, n))).isTrue());
     assertThat(all).isEqualTo(model);
     Set<String> scanned = new HashSet<>();
     long cursor = 0;
     do {
       cursor =
           set.scan(
-              cursor, 10, (a, at, n) -> assertThat(scanned.add(Bytes.string(a, at, n))).isTrue());
+              cursor, 10, (a, at, n) -> assertThat(scanned.add(Buffers.string(a, at, n))).isTrue());
     } while (cursor != 0);
     assertThat(scanned).isEqualTo(model);
     for (int i = 0; i < 50 && !model.isEmpty(); i++) {
       set.random(random);
-      byte[] bytes = set.bytes();
-      assertThat(model).contains(Bytes.string(bytes, set.offset(), set.length()));
+      ByteBuffer bytes = set.bytes();
+      assertThat(model).contains(Buffers.string(bytes, set.offset(), set.length()));
     }
   }
 
@@ -106,26 +110,26 @@ class CollectionModelTest extends ModelTest {
       for (int i = 0; i < 3000; i++) {
         stay.add("stay:" + random.nextInt(1 << 20));
       }
-      stay.forEach(m -> set().add(Bytes.of(m), 0, m.length()));
+      stay.forEach(m -> set().add(ByteBuffer.wrap(Bytes.of(m)), 0, m.length()));
       boolean grows = random.nextBoolean();
       List<String> others = new ArrayList<>();
       for (int i = 0; i < 20_000; i++) {
         others.add("other:" + i);
         if (!grows) {
-          set().add(Bytes.of("other:" + i), 0, others.getLast().length());
+          set().add(ByteBuffer.wrap(Bytes.of("other:" + i)), 0, others.getLast().length());
         }
       }
       Set<String> seen = new HashSet<>();
       long cursor = 0;
       int next = 0;
       do {
-        cursor = set().scan(cursor, 5, (a, at, n) -> seen.add(Bytes.string(a, at, n)));
+        cursor = set().scan(cursor, 5, (a, at, n) -> seen.add(Buffers.string(a, at, n)));
         for (int i = 0; i < 40 && next < others.size(); i++, next++) {
           byte[] other = Bytes.of(others.get(next));
           if (grows) {
-            set().add(other, 0, other.length);
+            set().add(ByteBuffer.wrap(other), 0, other.length);
           } else {
-            set().remove(other, 0, other.length);
+            set().remove(ByteBuffer.wrap(other), 0, other.length);
           }
         }
       } while (cursor != 0);
@@ -140,14 +144,14 @@ class CollectionModelTest extends ModelTest {
     for (int size : new int[] {3, 100, 1000, 5000}) {
       Map<String, Integer> drawn = new HashMap<>();
       for (int i = 0; i < size; i++) {
-        set().add(Bytes.of("m" + i), 0, ("m" + i).length());
+        set().add(ByteBuffer.wrap(Bytes.of("m" + i)), 0, ("m" + i).length());
       }
       int each = 200;
       for (int i = 0; i < size * each; i++) {
         SetValue set = set();
         set.random(random);
-        byte[] bytes = set.bytes();
-        drawn.merge(Bytes.string(bytes, set.offset(), set.length()), 1, Integer::sum);
+        ByteBuffer bytes = set.bytes();
+        drawn.merge(Buffers.string(bytes, set.offset(), set.length()), 1, Integer::sum);
       }
       double chi = 0;
       for (int i = 0; i < size; i++) {
@@ -172,7 +176,8 @@ class CollectionModelTest extends ModelTest {
           byte[] bytes = Bytes.of(field);
           HashValue hash = hash();
           if (random.nextInt(100) < removals) {
-            assertThat(hash.remove(bytes, 0, bytes.length)).isEqualTo(model.remove(field) != null);
+            assertThat(hash.remove(ByteBuffer.wrap(bytes), 0, bytes.length))
+                .isEqualTo(model.remove(field) != null);
             if (hash.isEmpty() && entry.exists()) {
               partition.delete(entry);
             }
@@ -181,7 +186,15 @@ class CollectionModelTest extends ModelTest {
                 "v".repeat(random.nextInt(10) == 0 ? random.nextInt(3000) : random.nextInt(60));
             byte[] value = Bytes.of(text);
             long at = random.nextInt(5) == 0 ? random.nextInt() : Partition.NEVER;
-            boolean isNew = hash.put(bytes, 0, bytes.length, value, 0, value.length, at);
+            boolean isNew =
+                hash.put(
+                    ByteBuffer.wrap(bytes),
+                    0,
+                    bytes.length,
+                    ByteBuffer.wrap(value),
+                    0,
+                    value.length,
+                    at);
             assertThat(isNew).isEqualTo(model.put(field, text + "@" + at) == null);
           }
         }
@@ -190,7 +203,7 @@ class CollectionModelTest extends ModelTest {
         assertThat(hash.size()).isEqualTo(model.size());
         hash.forEach(
             (a, f, fl, v, vl, at) ->
-                assertThat(all.put(Bytes.string(a, f, fl), Bytes.string(a, v, vl) + "@" + at))
+                assertThat(all.put(Buffers.string(a, f, fl), Buffers.string(a, v, vl) + "@" + at))
                     .isNull());
         assertThat(all).isEqualTo(model);
         CountedSizes.check(keyspace);

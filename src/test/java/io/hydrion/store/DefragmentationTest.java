@@ -87,7 +87,7 @@ class DefragmentationTest {
         controlEngine) {
       client.call("FLUSHALL");
       assertThat(engine.context().keyspace().memory()).isZero();
-      assertThat(engine.context().keyspace().slabs().spanBytes()).isZero();
+      assertThat(engine.context().keyspace().slabs().activeBytes()).isZero();
     }
   }
 
@@ -122,7 +122,7 @@ class DefragmentationTest {
       assertThat(++steps).isLessThan(1_000_000);
     }
     assertThat(engine.context().keyspace().memory()).isEqualTo(before).isPositive();
-    assertThat(engine.context().keyspace().slabs().spanBytes())
+    assertThat(engine.context().keyspace().slabs().activeBytes())
         .isLessThan(before + before / 6 + (128 << 10));
     assertThat(client.call("DEBUG", "DIGEST")).isEqualTo(control.call("DEBUG", "DIGEST"));
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class KeyIndexTest {
-  private final Arena arena = new Arena(new SlabAllocator(), bytes -> {});
+  private final Arena arena = new Arena(new SlabAllocator(null), bytes -> {});
   private KeyIndex index = new KeyIndex(arena, 2);
   private final Set<Long> model = new HashSet<>();
   private final List<Long> elements = new ArrayList<>();

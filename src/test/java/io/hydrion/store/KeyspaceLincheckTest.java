@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.Nightly;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
@@ -63,7 +64,7 @@ public class KeyspaceLincheckTest {
     if (partition == null || !partition.find(entry)) {
       return 0;
     }
-    return Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    return Buffers.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
   }
 
   void write(int key, long value) {
@@ -78,7 +79,7 @@ public class KeyspaceLincheckTest {
     }
     int n = Bytes.decimalLength(value);
     partition.store(entry, ValueType.STRING, Encoding.INT, n, Partition.NEVER, 0, false);
-    Bytes.putDecimal(entry.bytes(), entry.valueOffset(), value);
+    Buffers.putDecimal(entry.bytes(), entry.valueOffset(), value);
   }
 
   @Operation

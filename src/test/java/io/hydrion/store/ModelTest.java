@@ -6,6 +6,7 @@ import io.hydrion.memory.Fragmentation;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,11 +51,11 @@ public abstract class ModelTest implements AggregateValue.Owner {
   }
 
   /** Looks up a key; often some of the data moves first, as it may whenever the lock is free. */
-  public void findAfterDefragmenting(Entry entry, byte[] name) {
+  public void findAfterDefragmenting(Entry entry, ByteBuffer name) {
     if (random.nextInt(lookUpsPerStep) == 0) {
       keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);
       keyspace.defragmenter().step(1 + random.nextInt(200));
     }
-    partition.find(entry.key(name, 0, name.length, keyspace.seed()));
+    partition.find(entry.key(name.array(), 0, name.capacity(), keyspace.seed()));
   }
 }

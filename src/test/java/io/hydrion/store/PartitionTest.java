@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Buffers;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -95,7 +96,7 @@ class PartitionTest {
       System.arraycopy(model.get(key).bytes, 0, value, 0, kept);
     }
     partition().store(entry, ValueType.STRING, Encoding.RAW, length, expireAt, 7, keep);
-    System.arraycopy(value, kept, entry.bytes(), entry.valueOffset() + kept, length - kept);
+    Buffers.copy(value, kept, entry.bytes(), entry.valueOffset() + kept, length - kept);
     model.put(key, new Value(value, expireAt));
   }
 

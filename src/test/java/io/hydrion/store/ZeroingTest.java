@@ -5,18 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.engine.Engine;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Fragmentation;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
+import io.hydrion.memory.VirtualMemory;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
-import java.lang.reflect.Field;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashSet;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -24,6 +23,7 @@ import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -34,12 +34,28 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ZeroingTest {
   private static final Pattern MARKER = Pattern.compile("<#[0-9]+>");
 
-  private final ManualClock clock = new ManualClock();
-  private final Engine engine = TestClient.newEngine(clock);
-  private final TestClient client = new TestClient(engine);
+  private static final int MARKER_MAX = 16;
 
-  /** Also those that have been dropped. */
-  private final Set<byte[]> slabs = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final ManualClock clock = new ManualClock();
+  private final ByteBuffer slab = ByteBuffer.allocate(24 << 20);
+  private final Engine engine =
+      TestClient.newEngine(
+          clock,
+          new VirtualMemory() {
+            private boolean isReserved;
+
+            @Override
+            public @Nullable ByteBuffer reserve(int bytes) {
+              ByteBuffer only = isReserved ? null : slab;
+              isReserved = true;
+              return only;
+            }
+
+            /** The system need not clear what it gets back. */
+            @Override
+            public void discard(ByteBuffer reserved, int offset, int length) {}
+          });
+  private final TestClient client = new TestClient(engine);
 
   private final long seed = TestSeed.get();
   private final Random random = new Random(seed);
@@ -64,31 +80,22 @@ class ZeroingTest {
     return MARKER.matcher(text).results().map(MatchResult::group).collect(Collectors.toSet());
   }
 
-  private static Object field(Object of, String name) throws ReflectiveOperationException {
-    Field field = of.getClass().getDeclaredField(name);
-    field.setAccessible(true);
-    return field.get(of);
-  }
-
-  private Set<String> inMemory() throws ReflectiveOperationException {
+  private Set<String> inMemory() {
     Keyspace keyspace = engine.context().keyspace();
     Set<String> found = new HashSet<>();
     keyspace.locks().lock(keyspace.allShards()); // or defragmentation moves what is searched
     try {
-      SlabAllocator allocator = keyspace.slabs();
-      synchronized (allocator) {
-        for (Object slab : (Set<?>) field(allocator, "slabs")) {
-          slabs.add((byte[]) field(slab, "array"));
-        }
+      byte[] all = slab.array();
+      for (int at = 0; (at = Bytes.indexOf(all, at, all.length - MARKER_MAX, '<')) >= 0; at++) {
+        found.addAll(markers(Bytes.string(all, at, MARKER_MAX)));
       }
-      slabs.forEach(slab -> found.addAll(markers(Bytes.string(slab))));
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
     }
     return found;
   }
 
-  private void assertOnly(String readable) throws ReflectiveOperationException {
+  private void assertOnly(String readable) {
     Set<String> found = inMemory();
     Set<String> live = markers(readable);
     assertThat(found.stream().filter(marker -> !live.contains(marker))).as("left").isEmpty();
@@ -184,11 +191,11 @@ class ZeroingTest {
   void span_isZeroedWithItsLastReference() {
     Span span = Objects.requireNonNull(engine.context().keyspace().slabs().tryAllocate(1024));
     int from = span.offset();
-    Arrays.fill(span.array(), from, from + 1024, (byte) 1);
+    Buffers.fill(span.buffer(), from, from + 1024, (byte) 1);
     span.retain().release();
-    assertThat(Arrays.copyOfRange(span.array(), from, from + 1024)).containsOnly(1);
+    assertThat(Buffers.copy(span.buffer(), from, 1024)).containsOnly(1);
     span.release();
-    assertThat(Arrays.copyOfRange(span.array(), from, from + 1024)).containsOnly(0);
+    assertThat(Buffers.copy(span.buffer(), from, 1024)).containsOnly(0);
   }
 
   @Test

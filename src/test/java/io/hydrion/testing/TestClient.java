@@ -8,16 +8,23 @@ import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.NativeMemory;
+import io.hydrion.memory.Span;
+import io.hydrion.memory.VirtualMemory;
+import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.FileDisk;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -39,8 +46,19 @@ public final class TestClient implements ClientOutput {
 
   /** A server with default settings for such clients. */
   public static Engine newEngine(Clock clock) {
+    return newEngine(clock, NativeMemory.open());
+  }
+
+  /** As above; without {@code memory}, the keys are on the heap. */
+  public static Engine newEngine(Clock clock, @Nullable VirtualMemory memory) {
     return new Engine(
-        new Settings(Config.defaults()), Commands::all, Map.of(), clock, new SplittableRandom(1));
+        new Settings(Config.defaults()),
+        Commands::all,
+        Map.of(),
+        clock,
+        new SplittableRandom(1),
+        new FileDisk(),
+        memory);
   }
 
   public TestClient(Engine engine) {
@@ -59,6 +77,28 @@ public final class TestClient implements ClientOutput {
   public @Nullable Object call(String... command) {
     List<@Nullable Object> replies = pipeline(command);
     return replies.isEmpty() ? BLOCKED : replies.getLast();
+  }
+
+  /** As {@link #call}, with each argument in a span of its own, as if all of them were large. */
+  public @Nullable Object callDetached(String... command) {
+    String stream = "*" + command.length + "\r\n" + head(command[0]) + command[0] + "\r\n";
+    for (int i = 1; i < command.length; i++) {
+      stream += head(command[i]);
+      assertThat(run(Bytes.of(stream))).isEmpty();
+      byte[] bytes = Bytes.of(command[i]);
+      Span span =
+          Objects.requireNonNull(
+              engine.context().keyspace().slabs().tryAllocateArgument(bytes.length + 1));
+      ByteBuffer view = span.buffer().slice(span.offset(), bytes.length).put(0, bytes);
+      session.decoder().detach(new LargeArgument(span, span.offset(), view));
+      stream += "\r\n";
+    }
+    List<@Nullable Object> replies = run(Bytes.of(stream));
+    return replies.isEmpty() ? BLOCKED : replies.getLast();
+  }
+
+  private static String head(String word) {
+    return "$" + word.length() + "\r\n";
   }
 
   /** The replies to commands that are sent at once, as far as they have run. */

@@ -100,7 +100,9 @@ class TrackingTest {
   }
 
   private long memory() {
-    return TestServers.engine(server).context().budget().read(MemoryBudget.Part.TRACKING);
+    MemoryBudget budget = TestServers.engine(server).context().budget();
+    budget.refresh();
+    return budget.bytes(MemoryBudget.Part.TRACKING);
   }
 
   private void awaitInfo(Hydrion of, String line) {

@@ -1,7 +1,9 @@
 package io.hydrion.algorithm.hll;
 
 import io.hydrion.algorithm.MurmurHash2;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,45 +61,46 @@ public final class HyperLogLog {
   // ---- the header
 
   /** Whether a string starts with a valid header, and has the right length if it is dense. */
-  public static boolean isOne(byte[] a, int off, int len) {
+  public static boolean isOne(ByteBuffer a, int off, int len) {
     return len >= HEADER
-        && Bytes.getInt(a, off) == MAGIC
-        && (a[off + ENCODING_AT] == SPARSE || a[off + ENCODING_AT] == DENSE && len == DENSE_LENGTH);
+        && Buffers.getInt(a, off) == MAGIC
+        && (Buffers.get(a, off + ENCODING_AT) == SPARSE
+            || Buffers.get(a, off + ENCODING_AT) == DENSE && len == DENSE_LENGTH);
   }
 
-  public static boolean isDense(byte[] a, int off) {
-    return a[off + ENCODING_AT] == DENSE;
+  public static boolean isDense(ByteBuffer a, int off) {
+    return Buffers.get(a, off + ENCODING_AT) == DENSE;
   }
 
-  public static void setDense(byte[] a, int off) {
-    a[off + ENCODING_AT] = DENSE;
+  public static void setDense(ByteBuffer a, int off) {
+    Buffers.put(a, off + ENCODING_AT, (byte) DENSE);
   }
 
   /** Writes an empty sparse HyperLogLog. */
-  public static void putEmpty(byte[] a, int off) {
-    Bytes.putLong(a, off, (long) SPARSE << 32 | MAGIC);
-    Bytes.putLong(a, off + CACHE_AT, 0);
+  public static void putEmpty(ByteBuffer a, int off) {
+    Buffers.putLong(a, off, (long) SPARSE << 32 | MAGIC);
+    Buffers.putLong(a, off + CACHE_AT, 0);
     SparseRegisters.putEmpty(a, off + HEADER);
   }
 
   /** The cached estimate; negative when registers have changed since. */
-  public static long cached(byte[] a, int off) {
-    return Bytes.getLong(a, off + CACHE_AT);
+  public static long cached(ByteBuffer a, int off) {
+    return Buffers.getLong(a, off + CACHE_AT);
   }
 
-  public static void setCached(byte[] a, int off, long estimate) {
-    Bytes.putLong(a, off + CACHE_AT, estimate);
+  public static void setCached(ByteBuffer a, int off, long estimate) {
+    Buffers.putLong(a, off + CACHE_AT, estimate);
   }
 
   /** Marks the cached estimate as out of date. */
-  public static void invalidate(byte[] a, int off) {
-    a[off + CACHE_AT + 7] |= (byte) 0x80;
+  public static void invalidate(ByteBuffer a, int off) {
+    setCached(a, off, cached(a, off) | Long.MIN_VALUE);
   }
 
   // ---- hashing
 
   /** The hash of an element: MurmurHash64A. */
-  public static long hash(byte[] a, int off, int len) {
+  public static long hash(ByteBuffer a, int off, int len) {
     return MurmurHash2.hash64(a, off, len, HASH_SEED & 0xffff_ffffL);
   }
 
@@ -115,20 +118,20 @@ public final class HyperLogLog {
   // ---- dense registers
 
   /** The value of a register in a dense HyperLogLog that starts at {@code off}. */
-  public static int denseGet(byte[] a, int off, int index) {
-    int group = Bytes.getInt(a, groupAt(off, index));
+  public static int denseGet(ByteBuffer a, int off, int index) {
+    int group = Buffers.getInt(a, groupAt(off, index));
     return group >>> shift(index) & REGISTER_MAX;
   }
 
   /** Raises a register in a dense HyperLogLog; returns false when it is already that high. */
-  public static boolean denseRaise(byte[] a, int off, int index, int rank) {
+  public static boolean denseRaise(ByteBuffer a, int off, int index, int rank) {
     int at = groupAt(off, index);
-    int group = Bytes.getInt(a, at);
+    int group = Buffers.getInt(a, at);
     int shift = shift(index);
     if ((group >>> shift & REGISTER_MAX) >= rank) {
       return false;
     }
-    Bytes.putInt(a, at, group & ~(REGISTER_MAX << shift) | rank << shift);
+    Buffers.putInt(a, at, group & ~(REGISTER_MAX << shift) | rank << shift);
     return true;
   }
 
@@ -141,12 +144,12 @@ public final class HyperLogLog {
   }
 
   /** Writes all registers, given as one byte each, to a dense HyperLogLog. */
-  public static void densePut(byte[] a, int off, byte[] registers) {
+  public static void densePut(ByteBuffer a, int off, byte[] registers) {
     int at = off + HEADER - 2;
-    long before = Bytes.getShort(a, at);
+    long before = Buffers.getShort(a, at);
     for (int i = 0; i < REGISTERS; i += 8) {
       long packed = pack(Bytes.getLong(registers, i)) << 16;
-      Bytes.putLong(a, at, packed | before);
+      Buffers.putLong(a, at, packed | before);
       before = packed >>> 48;
       at += 6;
     }
@@ -178,13 +181,13 @@ public final class HyperLogLog {
    *
    * @return false when its registers are corrupt
    */
-  public static boolean merge(byte[] registers, byte[] a, int off, int len) {
+  public static boolean merge(byte[] registers, ByteBuffer a, int off, int len) {
     if (!isDense(a, off)) {
       return SparseRegisters.merge(registers, a, off + HEADER, off + len);
     }
     int at = off + HEADER - 2;
     for (int i = 0; i < REGISTERS; i += 8) {
-      long lanes = unpack(Bytes.getLong(a, at) >>> 16);
+      long lanes = unpack(Buffers.getLong(a, at) >>> 16);
       Bytes.putLong(registers, i, larger(Bytes.getLong(registers, i), lanes));
       at += 6;
     }
@@ -194,12 +197,12 @@ public final class HyperLogLog {
   // ---- estimates
 
   /** Estimates the number of distinct elements; {@link #INVALID} when the registers are corrupt. */
-  public static long estimate(byte[] a, int off, int len) {
+  public static long estimate(ByteBuffer a, int off, int len) {
     int[] counts = new int[TABLES];
     if (isDense(a, off)) {
       int at = off + HEADER - 2;
       for (int i = 0; i < REGISTERS; i += 8) {
-        countLanes(counts, unpack(Bytes.getLong(a, at) >>> 16));
+        countLanes(counts, unpack(Buffers.getLong(a, at) >>> 16));
         at += 6;
       }
     } else if (!SparseRegisters.count(counts, a, off + HEADER, off + len)) {
@@ -305,7 +308,7 @@ public final class HyperLogLog {
   }
 
   /** The registers of a HyperLogLog, one per byte; null when they are corrupt. */
-  public static byte @Nullable [] registers(byte[] a, int off, int len) {
+  public static byte @Nullable [] registers(ByteBuffer a, int off, int len) {
     byte[] registers = new byte[REGISTERS];
     return merge(registers, a, off, len) ? registers : null;
   }

@@ -1,6 +1,7 @@
 package io.hydrion.algorithm.hll;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * The registers of a sparse {@link HyperLogLog}: runs of equal ones, in order. All methods work on
@@ -47,7 +48,7 @@ public final class SparseRegisters {
   private SparseRegisters() {}
 
   /** Writes one run of zeros. */
-  static void putEmpty(byte[] a, int at) {
+  static void putEmpty(ByteBuffer a, int at) {
     putZeros(a, at, HyperLogLog.REGISTERS);
   }
 
@@ -71,25 +72,25 @@ public final class SparseRegisters {
   }
 
   /** How many registers the run at a place of an array has. */
-  private static int span(byte[] a, int at, int end) {
-    int run = a[at];
+  private static int span(ByteBuffer a, int at, int end) {
+    int run = Buffers.get(a, at);
     if (isValue(run)) {
       return (run & 3) + 1;
     }
     if (isLong(run)) {
-      int low = at + 1 < end ? a[at + 1] & 0xff : 0;
+      int low = at + 1 < end ? Buffers.get(a, at + 1) & 0xff : 0;
       return ((run & 0x3f) << 8 | low) + 1;
     }
     return (run & 0x3f) + 1;
   }
 
-  private static int putZeros(byte[] a, int at, int n) {
+  private static int putZeros(ByteBuffer a, int at, int n) {
     if (n > SHORT_ZEROS_MAX) {
-      a[at] = (byte) (n - 1 >>> 8 | 0x40);
-      a[at + 1] = (byte) (n - 1);
+      Buffers.put(a, at, (byte) (n - 1 >>> 8 | 0x40));
+      Buffers.put(a, at + 1, (byte) (n - 1));
       return at + 2;
     }
-    a[at] = (byte) (n - 1);
+    Buffers.put(a, at, (byte) (n - 1));
     return at + 1;
   }
 
@@ -104,13 +105,13 @@ public final class SparseRegisters {
    *
    * @param start the place of that run or an earlier one
    */
-  public static long find(byte[] a, int from, int end, int index, long start) {
+  public static long find(ByteBuffer a, int from, int end, int index, long start) {
     int at = from + (int) (start >>> 32);
     int first = (int) start >>> 8;
     int back = (int) start & 0xff;
     while (at < end) {
       while (at + 8 <= end) {
-        long runs = Bytes.getLong(a, at);
+        long runs = Buffers.getLong(a, at);
         if ((runs & ~(runs >>> 1) & 0x40 * BYTES) != 0) {
           break; // one of them is long
         }
@@ -128,11 +129,11 @@ public final class SparseRegisters {
       for (int i = 0; i < 8 && at < end; i++) {
         int span = span(a, at, end);
         if (first + span > index) {
-          boolean whole = at + width(a[at]) <= end;
+          boolean whole = at + width(Buffers.get(a, at)) <= end;
           return whole ? (long) (at - from) << 32 | (long) first << 8 | back : NONE;
         }
         first += span;
-        back = width(a[at]);
+        back = width(Buffers.get(a, at));
         at += back;
       }
     }
@@ -145,14 +146,14 @@ public final class SparseRegisters {
    *
    * @param start the place of that run or an earlier one
    */
-  public static long before(byte[] a, int from, int end, long place, long start) {
+  public static long before(ByteBuffer a, int from, int end, long place, long start) {
     int first = firstOf(place);
     return first == 0 || place == start ? start : find(a, from, end, first - 1, start);
   }
 
   /** The value of the registers of the run at a place. */
-  public static int valueAt(byte[] a, int from, long place) {
-    return value(a[at(from, place)]);
+  public static int valueAt(ByteBuffer a, int from, long place) {
+    return value(Buffers.get(a, at(from, place)));
   }
 
   private static int at(int from, long place) {
@@ -164,9 +165,9 @@ public final class SparseRegisters {
   }
 
   /** By how many bytes the runs grow when a register of the run at a place changes. */
-  public static int growth(byte[] a, int from, int end, long place, int index) {
+  public static int growth(ByteBuffer a, int from, int end, long place, int index) {
     int at = at(from, place);
-    int run = a[at];
+    int run = Buffers.get(a, at);
     int before = index - firstOf(place);
     int after = span(a, at, end) - 1 - before;
     return 1 + restWidth(run, before) + restWidth(run, after) - width(run);
@@ -185,30 +186,30 @@ public final class SparseRegisters {
    * @param end the end of the runs, which must be followed by room for {@link #growth}
    * @return the new end of the runs
    */
-  public static int set(byte[] a, int from, int end, long place, int index, int value) {
+  public static int set(ByteBuffer a, int from, int end, long place, int index, int value) {
     int at = at(from, place);
-    int run = a[at];
+    int run = Buffers.get(a, at);
     int before = index - firstOf(place);
     int after = span(a, at, end) - 1 - before;
     int next = at + width(run);
     int growth = growth(a, from, end, place, index);
     if (growth != 0 && next < end) {
-      System.arraycopy(a, next, a, next + growth, end - next);
+      Buffers.copy(a, next, a, next + growth, end - next);
     }
     int to = at;
     if (isValue(run)) {
       if (before > 0) {
-        a[to++] = values(value(run), before);
+        Buffers.put(a, to++, values(value(run), before));
       }
-      a[to++] = values(value, 1);
+      Buffers.put(a, to++, values(value, 1));
       if (after > 0) {
-        a[to] = values(value(run), after);
+        Buffers.put(a, to, values(value(run), after));
       }
     } else {
       if (before > 0) {
         to = putZeros(a, to, before);
       }
-      a[to++] = values(value, 1);
+      Buffers.put(a, to++, values(value, 1));
       if (after > 0) {
         putZeros(a, to, after);
       }
@@ -217,21 +218,21 @@ public final class SparseRegisters {
   }
 
   /** Merges runs with the same value, starting at a place; returns the new end. */
-  private static int join(byte[] a, int from, int end) {
+  private static int join(ByteBuffer a, int from, int end) {
     int newEnd = end;
     int at = from;
     for (int steps = JOIN_STEPS; at < newEnd && steps > 0; steps--) {
-      int run = a[at];
+      int run = Buffers.get(a, at);
       if (!isValue(run)) {
         at += width(run);
         continue;
       }
-      int next = at + 1 < newEnd ? a[at + 1] : 0;
+      int next = at + 1 < newEnd ? Buffers.get(a, at + 1) : 0;
       int length = (run & 3) + (next & 3) + 2;
       if (isValue(next) && value(run) == value(next) && length <= VALUES_MAX) {
-        System.arraycopy(a, at + 1, a, at, newEnd - at - 1);
+        Buffers.copy(a, at + 1, a, at, newEnd - at - 1);
         newEnd--;
-        a[at] = values(value(run), length);
+        Buffers.put(a, at, values(value(run), length));
       } else {
         at++;
       }
@@ -245,14 +246,14 @@ public final class SparseRegisters {
    * Raises registers, stored as one byte each; returns false when the runs have another total
    * length.
    */
-  static boolean merge(byte[] registers, byte[] a, int from, int end) {
+  static boolean merge(byte[] registers, ByteBuffer a, int from, int end) {
     int index = 0;
-    for (int at = from; at < end; at += width(a[at])) {
+    for (int at = from; at < end; at += width(Buffers.get(a, at))) {
       int span = span(a, at, end);
       if (index + span > HyperLogLog.REGISTERS) {
         return false;
       }
-      int value = value(a[at]);
+      int value = value(Buffers.get(a, at));
       if (value > 0) {
         for (int i = index; i < index + span; i++) {
           registers[i] = (byte) Math.max(registers[i], value);
@@ -264,28 +265,28 @@ public final class SparseRegisters {
   }
 
   /** Counts registers by value; returns false when the runs have the wrong total length. */
-  static boolean count(int[] counts, byte[] a, int from, int end) {
+  static boolean count(int[] counts, ByteBuffer a, int from, int end) {
     int index = 0;
-    for (int at = from; at < end; at += width(a[at])) {
+    for (int at = from; at < end; at += width(Buffers.get(a, at))) {
       int span = span(a, at, end);
       if (index + span > HyperLogLog.REGISTERS) {
         return false;
       }
-      counts[value(a[at])] += span;
+      counts[value(Buffers.get(a, at))] += span;
       index += span;
     }
     return index == HyperLogLog.REGISTERS;
   }
 
   /** The runs as text: z and Z are short and long runs of zeros, v is a value with its length. */
-  public static String describe(byte[] a, int from, int end) {
+  public static String describe(ByteBuffer a, int from, int end) {
     StringBuilder text = new StringBuilder();
-    for (int at = from; at < end; at += width(a[at])) {
+    for (int at = from; at < end; at += width(Buffers.get(a, at))) {
       text.append(at == from ? "" : " ");
-      if (isValue(a[at])) {
-        text.append("v:").append(value(a[at])).append(',');
+      if (isValue(Buffers.get(a, at))) {
+        text.append("v:").append(value(Buffers.get(a, at))).append(',');
       } else {
-        text.append(isLong(a[at]) ? "Z:" : "z:");
+        text.append(isLong(Buffers.get(a, at)) ? "Z:" : "z:");
       }
       text.append(span(a, at, end));
     }

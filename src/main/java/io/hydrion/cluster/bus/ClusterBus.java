@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Addresses;
@@ -400,7 +400,7 @@ public final class ClusterBus implements AutoCloseable {
     try {
       return CompletableFuture.completedFuture(
           Copies.make(frame.readableBytes(), () -> ByteBufUtil.getBytes(frame)));
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       return CompletableFuture.failedFuture(new IOException(e.getMessage(), e));
     }
   }

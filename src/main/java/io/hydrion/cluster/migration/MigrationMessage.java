@@ -2,8 +2,8 @@ package io.hydrion.cluster.migration;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -109,7 +109,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   /**
    * The message as it is sent.
    *
-   * @throws StoreFullException when the heap has no room for a long one
+   * @throws NoMemoryException when the heap has no room for a long one
    */
   byte[] toBytes() {
     return Copies.make(body.length, () -> ByteBuffer.allocate(HEADER + body.length))
@@ -128,7 +128,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     long move = in.getLong();
     try {
       return new MigrationMessage(kind, move, Copies.of(bytes, HEADER, in.remaining()));
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       throw new IOException(e.getMessage(), e);
     }
   }

@@ -3,8 +3,8 @@ package io.hydrion.cluster.migration;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.replication.BacklogReader;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.OsErrors;
@@ -325,7 +325,7 @@ public final class SlotExport {
     } catch (ExecutionException e) {
       throw new IOException(
           "node " + to + " does not take the slots: " + OsErrors.withoutClasses(e), e);
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       throw new IOException(e.getMessage(), e);
     } catch (TimeoutException e) {
       throw new IOException("node " + to + " does not answer", e);

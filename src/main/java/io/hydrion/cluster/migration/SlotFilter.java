@@ -5,7 +5,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
-import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
@@ -78,7 +78,7 @@ final class SlotFilter implements RecordedCommands.Target {
 
   private void grow(long needed) throws IOException {
     long wanted = session.decoder().bufferLength(0, needed);
-    byte[] larger = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryAllocate((int) wanted);
+    byte[] larger = wanted > Integer.MAX_VALUE - 128 ? null : Heap.tryBytes((int) wanted);
     if (larger == null) {
       throw new IOException("no room on the heap for a change of " + needed + " bytes or more");
     }

@@ -144,7 +144,7 @@ final class SlotImport {
     String error = server.context().flags().writeError();
     if (error != null) {
       throw new IOException(error);
-    } else if (!server.eviction().makeRoom(worker)) {
+    } else if (!server.eviction().evictToLimit(worker)) {
       throw new IOException("used memory is above maxmemory");
     }
     applier.receive(commands, 0, commands.length);
@@ -157,7 +157,7 @@ final class SlotImport {
       store.noteWrite();
       if (!store.isWithinLimit()
           && slots.stream().anyMatch(slot -> keyspace.slotSize(database, slot) > 0)
-          && !server.eviction().makeRoom(worker, database, 0)) {
+          && !server.eviction().evictToLimit(worker, database, 0)) {
         throw new IOException("the store '" + store.definition().name() + "' is full");
       }
     }

@@ -15,8 +15,8 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
@@ -285,7 +285,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return server
           .quorum()
           .ask(node, new MigrationMessage(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       return CompletableFuture.failedFuture(new IOException(e.getMessage(), e));
     }
   }

@@ -4,7 +4,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Heap;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
@@ -24,7 +24,7 @@ public final class SlotRemoval {
   /**
    * A longer name may not fit a second time. Its key is in memory, where it is found by its place.
    */
-  private static final int COPIED_MAX = SlabAllocator.SMALL_MAX;
+  private static final int COPIED_MAX = Heap.UNCHECKED_MAX;
 
   private final CommandExecutor executor;
   private final Keyspace keyspace;
@@ -73,7 +73,7 @@ public final class SlotRemoval {
                   if (key.keyLength() > COPIED_MAX) {
                     uncopied.add(key.element());
                   } else {
-                    keys.add(key.keyBytes(), key.keyOffset(), key.keyLength());
+                    keys.add(key.bytes(), key.storedKeyOffset(), key.keyLength());
                   }
                 });
         cursor = keys.hasOverflowed() ? cursor : next;

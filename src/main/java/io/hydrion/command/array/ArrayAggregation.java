@@ -9,10 +9,12 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.array.ArrayValue;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import io.hydrion.util.text.LongDouble;
 import java.math.BigDecimal;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -107,15 +109,16 @@ public final class ArrayAggregation {
     return request.argc() == 5 ? null : Errors.wrongArity("arop");
   }
 
-  private void add(byte[] a, int off, int len) {
+  private void add(ByteBuffer a, int off, int len) {
     if (operation == Operation.USED) {
       count++;
     } else if (operation == Operation.MATCH) {
       boolean isEqual =
-          len == request.length(5) && Bytes.equal(a, off, request.bytes(), request.offset(5), len);
+          len == request.length(5)
+              && Buffers.equal(a, off, request.bytes(5), request.offset(5), len);
       count += isEqual ? 1 : 0;
-    } else if (len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, len)) {
-      add(Bytes.parseLong(a, off, len));
+    } else if (len <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, len)) {
+      add(Buffers.parseLong(a, off, len));
     } else {
       LongDouble value = LongDouble.parse(a, off, len);
       if (value != null) {
@@ -177,16 +180,16 @@ public final class ArrayAggregation {
    * Redis stores a decimal fraction as a double if that has the same text and its lowest two bits
    * are 0, and computes with that.
    */
-  private LongDouble asStored(LongDouble value, byte[] a, int off, int len) {
+  private LongDouble asStored(LongDouble value, ByteBuffer a, int off, int len) {
     if (len > text.length || !value.finite()) {
       return value;
     }
-    double stored = DoubleText.parse(a, off, len);
+    double stored = DoubleText.parse(Buffers.copy(a, off, len), 0, len);
     boolean isFraction = Double.isFinite(stored) && stored != Math.rint(stored);
     if (!isFraction || (Double.doubleToRawLongBits(stored) & LOW_BITS) != 0) {
       return value;
     }
     int n = DoubleText.put(text, 0, stored);
-    return n == len && Bytes.equal(text, 0, a, off, n) ? LongDouble.of(stored) : value;
+    return n == len && Buffers.equal(a, off, text, 0, n) ? LongDouble.of(stored) : value;
   }
 }

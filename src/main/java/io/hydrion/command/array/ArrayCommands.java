@@ -222,7 +222,7 @@ public final class ArrayCommands {
 
   /** Sets an element to an argument; true when it is new. */
   static boolean put(Request request, ArrayValue array, long index, int i) {
-    return array.put(index, request.bytes(), request.offset(i), request.length(i));
+    return array.put(index, request.buffer(i), request.offset(i), request.length(i));
   }
 
   /** Elements that have been set are kept and logged even if there is no room for the rest. */

@@ -27,17 +27,17 @@ final class ArrayIndex {
 
   /** Whether an argument is an unsigned number; as in Redis, a zero byte ends it. */
   static boolean isUnsigned(Request request, int i) {
-    return Bytes.isUnsigned(request.bytes(), request.offset(i), length(request, i));
+    return Bytes.isUnsigned(request.bytes(i), request.offset(i), length(request, i));
   }
 
   /** The number of an argument that {@link #isUnsigned}. */
   static long get(Request request, int i) {
-    return Bytes.parseUnsigned(request.bytes(), request.offset(i), length(request, i));
+    return Bytes.parseUnsigned(request.bytes(i), request.offset(i), length(request, i));
   }
 
   private static int length(Request request, int i) {
     int off = request.offset(i);
-    int zero = Bytes.indexOf(request.bytes(), off, off + request.length(i), '\0');
+    int zero = Bytes.indexOf(request.bytes(i), off, off + request.length(i), '\0');
     return zero < 0 ? request.length(i) : zero - off;
   }
 }

@@ -7,6 +7,7 @@ import io.hydrion.algorithm.regex.Regex;
 import io.hydrion.algorithm.regex.RegexException;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -14,6 +15,7 @@ import io.hydrion.store.array.ArrayValue;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -48,7 +50,7 @@ public final class ArraySearch {
   /** Whether an element meets one of the conditions. */
   @FunctionalInterface
   private interface Condition {
-    boolean accepts(byte[] a, int off, int len);
+    boolean accepts(ByteBuffer a, int off, int len);
   }
 
   private final Request request;
@@ -100,7 +102,7 @@ public final class ArraySearch {
   // ---- arguments
 
   private boolean isSign(int i, char sign) {
-    return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
+    return request.length(i) == 1 && request.bytes(i)[request.offset(i)] == sign;
   }
 
   private void checkBound(int i) {
@@ -176,12 +178,12 @@ public final class ArraySearch {
     if (states > STATES_MAX) {
       throw RegexException.tooLarge();
     }
-    return regex::isIn;
+    return (a, off, len) -> regex.isIn(Copies.of(a, off, len), 0, len);
   }
 
   // ---- elements
 
-  private boolean accepts(byte[] a, int off, int len) {
+  private boolean accepts(ByteBuffer a, int off, int len) {
     for (Condition condition : conditions) {
       if (condition.accepts(a, off, len) != needsAll) {
         return !needsAll;
@@ -191,17 +193,17 @@ public final class ArraySearch {
   }
 
   /** How many bytes of a text are found at a position. */
-  private int common(byte[] a, int at, byte[] wanted) {
+  private int common(ByteBuffer a, int at, byte[] wanted) {
     int i = 0;
     while (i < wanted.length
-        && (a[at + i] == wanted[i]
-            || (ignoresCase && Bytes.lower(a[at + i]) == Bytes.lower(wanted[i])))) {
+        && (a.get(at + i) == wanted[i]
+            || (ignoresCase && Bytes.lower(a.get(at + i)) == Bytes.lower(wanted[i])))) {
       i++;
     }
     return i;
   }
 
-  private boolean isIn(byte[] a, int off, int len, byte[] wanted) {
+  private boolean isIn(ByteBuffer a, int off, int len, byte[] wanted) {
     if (wanted.length == 0) {
       return true;
     }
@@ -209,7 +211,7 @@ public final class ArraySearch {
     int end = off + len - wanted.length;
     long compared = 0;
     for (int at = off; at <= end && compared <= COMPARED_MAX; at++) {
-      if (Bytes.lower(a[at]) == first) {
+      if (Bytes.lower(a.get(at)) == first) {
         int same = common(a, at, wanted);
         if (same == wanted.length) {
           return true;

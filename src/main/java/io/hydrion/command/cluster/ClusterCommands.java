@@ -21,6 +21,7 @@ import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -32,6 +33,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -445,11 +447,11 @@ public final class ClusterCommands {
     }
     int slot = (int) request.longAt(2);
     long most = request.longAt(3);
-    BulkList keys = new BulkList();
+    BulkList keys = new BulkList(request);
     Partition.Visitor collect =
         entry -> {
           if (keys.count() < most) {
-            keys.add(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+            keys.add(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
           }
         };
     Shard shard = request.keyspace().shardOfSlot(slot);
@@ -466,7 +468,7 @@ public final class ClusterCommands {
       request.endStep(shard.index());
     }
     if (keys.isFull()) {
-      throw new CommandError(BulkList.TOO_LARGE);
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     keys.writeTo(out);
   }

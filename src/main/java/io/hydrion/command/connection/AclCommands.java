@@ -16,7 +16,6 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -44,9 +43,6 @@ public final class AclCommands {
       "ERR This Redis instance is not configured to use an ACL file. You may want to specify users"
           + " via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a"
           + " Redis configuration file set) in order to store users in the Redis configuration.";
-
-  /** A user is not added to a heap with less room than this, in bytes. */
-  private static final int HEADROOM = 64 << 10;
 
   /** Users may take a quarter of the memory limit, or this many bytes if that is more. */
   private static final long USERS_BYTES_MIN = 4 << 20;
@@ -329,9 +325,7 @@ public final class AclCommands {
 
   private void set(Request request, RespWriter out) {
     redactNames(request);
-    if (!Heap.hasRoomFor(HEADROOM + 4L * request.byteCount())) {
-      throw new CommandError(Errors.OUT_OF_MEMORY);
-    }
+    request.reserve(4L * request.byteCount());
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
     long most = Math.max(USERS_BYTES_MIN, request.worker().context().budget().limit() / 4);

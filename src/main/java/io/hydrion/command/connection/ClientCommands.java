@@ -6,7 +6,6 @@ import static io.hydrion.config.Directives.IMPORT_MODE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.CommandDefinition;
@@ -30,9 +29,6 @@ import java.util.stream.IntStream;
 public final class ClientCommands {
   /** About how long a line of CLIENT LIST is, without the client's labels. */
   private static final int LINE_BYTES = 400;
-
-  /** A builder with its spare room, the string, its bytes, and the reply. */
-  private static final int TEXT_COPIES = 5;
 
   private static final String HELP =
       """
@@ -382,7 +378,7 @@ public final class ClientCommands {
    * printable ASCII and no blanks.
    */
   static boolean isPlain(Request request, int i) {
-    byte[] bytes = request.bytes();
+    byte[] bytes = request.bytes(i);
     for (int at = request.offset(i), end = at + request.length(i);
         at < end && bytes[at] != 0;
         at++) {
@@ -455,10 +451,10 @@ public final class ClientCommands {
       }
       sessions = context.sessions().sorted().stream().filter(filter::matches).toList();
     }
-    // An ID may be named any number of times, and clients may have long names.
-    MemoryCheck.forBytes(
-        TEXT_COPIES
-            * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());
+    // An ID may be named any number of times, and clients may have long names. The text is built,
+    // copied and sent.
+    request.reserve(
+        4 * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());
     StringBuilder text = new StringBuilder();
     for (Session session : sessions) {
       text.append(ClientInfo.of(session, request)).append('\n');

@@ -73,7 +73,9 @@ public final class ConnectionCommands {
         row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
             .complexity("O(1)")
             .summary("Sends the message back.")
-            .run((request, out) -> out.bulk(request.bytes(), request.offset(1), request.length(1))),
+            .run(
+                (request, out) ->
+                    out.bulk(request.buffer(1), request.offset(1), request.length(1))),
         row(
                 "HELLO",
                 -1,
@@ -278,12 +280,12 @@ public final class ConnectionCommands {
       out.array(2);
       out.bulk("pong");
       if (request.argc() == 2) {
-        out.bulk(request.bytes(), request.offset(1), request.length(1));
+        out.bulk(request.buffer(1), request.offset(1), request.length(1));
       } else {
         out.bulk("");
       }
     } else if (request.argc() == 2) {
-      out.bulk(request.bytes(), request.offset(1), request.length(1));
+      out.bulk(request.buffer(1), request.offset(1), request.length(1));
     } else {
       out.simple("PONG");
     }

@@ -5,7 +5,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -40,12 +39,6 @@ public final class PubSubCommands {
     this.pubSub = pubSub;
     this.currentCluster = currentCluster;
   }
-
-  /** Messages shorter than this are sent without a check of free memory. */
-  private static final int LARGE = 256 * 1024;
-
-  /** How many copies of a message may be in memory: as copied, and as sent. */
-  private static final long COPIES = 4;
 
   /** The rows of the family. */
   public List<CommandDefinition> table() {
@@ -180,10 +173,8 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    if (request.byteCount() > LARGE) {
-      MemoryCheck.forGrowing(COPIES * request.byteCount());
-    }
-    // First, since the command is repeated if they find no room.
+    request.reserve(2L * request.byteCount()); // the message, in both protocols
+
     byte[] channel = request.copy(1);
     ByteBuffer message = request.message(2);
     Cluster cluster = currentCluster.get();

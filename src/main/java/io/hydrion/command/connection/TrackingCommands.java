@@ -5,7 +5,6 @@ import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
 import static io.hydrion.commandspec.CommandFlags.STALE;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
@@ -97,7 +96,7 @@ final class TrackingCommands {
   }
 
   private void tracking(Request request, RespWriter out) {
-    MemoryCheck.forBytes((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
+    request.reserve((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
     Session session = request.session();
     Set<Mode> modes = EnumSet.noneOf(Mode.class);
     List<byte[]> prefixes = new ArrayList<>();

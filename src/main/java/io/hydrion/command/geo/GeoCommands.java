@@ -195,13 +195,13 @@ public final class GeoCommands {
       int argument = first + 3 * i + 2;
       int off = request.offset(argument);
       int len = request.length(argument);
-      if (!set.find(request.bytes(), off, len)) {
+      if (!set.find(request.buffer(argument), off, len)) {
         if (!onlyThere) {
-          set.insert(request.bytes(), off, len, scores[i]);
+          set.insert(request.buffer(argument), off, len, scores[i]);
           added++;
         }
       } else if (!onlyNew && set.score() != scores[i]) {
-        set.change(request.bytes(), off, len, scores[i]);
+        set.change(request.buffer(argument), off, len, scores[i]);
         moved++;
       }
     }
@@ -253,7 +253,7 @@ public final class GeoCommands {
   }
 
   private static boolean find(Request request, SortedSetValue set, int i) {
-    return set.find(request.bytes(), request.offset(i), request.length(i));
+    return set.find(request.buffer(i), request.offset(i), request.length(i));
   }
 
   private static void geohash(Request request, RespWriter out) {

@@ -1,13 +1,15 @@
 package io.hydrion.command.geo;
 
-import io.hydrion.memory.Heap;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.zset.ScoredSource;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrays;
 import it.unimi.dsi.fastutil.ints.IntComparator;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 
 /** The members that a search has found, with their scores and distances. */
 final class GeoHits {
@@ -18,8 +20,8 @@ final class GeoHits {
    * is better.
    */
   private static final int INITIAL = 16;
-  private static final int LARGE = 256 * 1024;
 
+  private final LongConsumer memory;
   private final long most;
   private final boolean farthest;
   private int count;
@@ -37,8 +39,10 @@ final class GeoHits {
   /**
    * @param most how many to keep
    * @param farthest whether to keep the farthest instead of the nearest
+   * @param memory reserves so many more bytes, or throws
    */
-  GeoHits(long most, boolean farthest) {
+  GeoHits(long most, boolean farthest, LongConsumer memory) {
+    this.memory = memory;
     this.most = most;
     this.farthest = farthest;
   }
@@ -48,7 +52,7 @@ final class GeoHits {
     return count;
   }
 
-  void add(byte[] a, int off, int len, double score, double distance) {
+  void add(ByteBuffer a, int off, int len, double score, double distance) {
     int i = count;
     if (i < most) {
       if (i == distances.length) {
@@ -76,7 +80,7 @@ final class GeoHits {
     return farthest ? distance > than : distance < than;
   }
 
-  private void put(int i, byte[] a, int off, int len, double score, double distance) {
+  private void put(int i, ByteBuffer a, int off, int len, double score, double distance) {
     int at = used;
     if (i < count - 1 && lengths[i] >= len) {
       at = offsets[i]; // replaces the worst one
@@ -86,7 +90,7 @@ final class GeoHits {
       }
       used += len;
     }
-    System.arraycopy(a, off, members, at, len);
+    Buffers.copy(a, off, members, at, len);
     offsets[i] = at;
     lengths[i] = len;
     scores[i] = score;
@@ -97,26 +101,20 @@ final class GeoHits {
   private void growMembers(int len) {
     long size = Math.min(Integer.MAX_VALUE - 16, Math.max(used + (long) len, members.length * 2L));
     if (used + (long) len > size) {
-      throw new StoreFullException("the members that were found have more than 2 GiB");
+      throw new NoMemoryException("the members that were found have more than 2 GiB");
     }
-    reserve(size);
+    memory.accept(size - members.length);
     members = Copies.of(members, 0, (int) size);
   }
 
   private void grow() {
     int size = count * 2;
-    reserve(size * 32L);
+    memory.accept(count * 36L);
     distances = Arrays.copyOf(distances, size);
     scores = Arrays.copyOf(scores, size);
     offsets = Arrays.copyOf(offsets, size);
     lengths = Arrays.copyOf(lengths, size);
     turns = Arrays.copyOf(turns, size);
-  }
-
-  private static void reserve(long bytes) {
-    if (bytes > LARGE && !Heap.hasRoomFor(bytes)) {
-      throw StoreFullException.beforeChanges(bytes);
-    }
   }
 
   // ---- the heap
@@ -237,8 +235,8 @@ final class GeoHits {
       }
 
       @Override
-      public byte[] bytes() {
-        return members;
+      public ByteBuffer bytes() {
+        return ByteBuffer.wrap(members);
       }
 
       @Override

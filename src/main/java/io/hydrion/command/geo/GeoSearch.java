@@ -16,6 +16,7 @@ import io.hydrion.util.text.DoubleText;
 import io.hydrion.util.text.FixedText;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -203,7 +204,7 @@ final class GeoSearch {
   }
 
   private void member(int i) {
-    if (places == null || !places.find(request.bytes(), request.offset(i), request.length(i))) {
+    if (places == null || !places.find(request.buffer(i), request.offset(i), request.length(i))) {
       throw new CommandError(NOT_DECODED);
     }
     long place = GeoHash.ofScore(places.score());
@@ -259,7 +260,7 @@ final class GeoSearch {
 
   /** The number at an argument, or NaN. */
   static double number(Request request, int i) {
-    return DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
+    return DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
   }
 
   /** Checks that two numbers are valid coordinates. */
@@ -333,7 +334,9 @@ final class GeoSearch {
       sorting = Sorting.NEAREST_FIRST;
     }
     boolean limits = count > 0 && !any;
-    GeoHits hits = new GeoHits(limits ? count : Long.MAX_VALUE, sorting == Sorting.FARTHEST_FIRST);
+    GeoHits hits =
+        new GeoHits(
+            limits ? count : Long.MAX_VALUE, sorting == Sorting.FARTHEST_FIRST, request::reserve);
     collect(places, hits, any ? count : Long.MAX_VALUE);
     if (storeAt > 0) {
       store(hits);
@@ -358,7 +361,7 @@ final class GeoSearch {
           }
 
           @Override
-          public boolean visit(byte[] a, int at, int n, double score) {
+          public boolean visit(ByteBuffer a, int at, int n, double score) {
             if (shape.contains(GeoHash.ofScore(score))) {
               hits.add(a, at, n, score, shape.distance());
             }

@@ -14,8 +14,10 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.hash.HashValue;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
+import java.nio.ByteBuffer;
 import java.util.List;
 
 /** Hashes: fields and their values. */
@@ -159,7 +161,7 @@ public final class HashCommands {
     HashValue hash = request.db().hash(entry);
     int deleted = 0;
     for (int i = 2; i < request.argc() && !hash.isEmpty(); i++) {
-      if (hash.remove(request.bytes(), request.offset(i), request.length(i))) {
+      if (hash.remove(request.buffer(i), request.offset(i), request.length(i))) {
         request.db().changesField(i);
         deleted++;
       }
@@ -181,7 +183,7 @@ public final class HashCommands {
 
   /** Looks up the field at an argument; expired fields are not found. */
   static boolean findLive(Request request, HashValue hash, int i) {
-    return hash.findLive(request.bytes(), request.offset(i), request.length(i));
+    return hash.findLive(request.buffer(i), request.offset(i), request.length(i));
   }
 
   private static void get(Request request, RespWriter out) {
@@ -244,10 +246,10 @@ public final class HashCommands {
     long value = 0;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
-      if (!Bytes.isLong(hash.bytes(), hash.valueOffset(), hash.valueLength())) {
+      if (!Buffers.isLong(hash.bytes(), hash.valueOffset(), hash.valueLength())) {
         throw new CommandError("ERR hash value is not an integer");
       }
-      value = Bytes.parseLong(hash.bytes(), hash.valueOffset(), hash.valueLength());
+      value = Buffers.parseLong(hash.bytes(), hash.valueOffset(), hash.valueLength());
       expireAt = hash.expireAt();
     }
     long increment = request.longAt(3);
@@ -255,14 +257,14 @@ public final class HashCommands {
     if (((value ^ sum) & (increment ^ sum)) < 0) {
       throw new CommandError(Errors.OVERFLOW);
     }
-    hash.putLong(request.bytes(), request.offset(2), request.length(2), sum, expireAt);
+    hash.putLong(request.buffer(2), request.offset(2), request.length(2), sum, expireAt);
     request.db().changesField(2);
     request.db().changedFields(entry, hash, 1, "hincrby", null);
     out.integer(sum);
   }
 
   private static void incrementByFloat(Request request, RespWriter out) {
-    LongDouble increment = LongDouble.parse(request.bytes(), request.offset(3), request.length(3));
+    LongDouble increment = LongDouble.parse(request.bytes(3), request.offset(3), request.length(3));
     if (increment == null) {
       throw new CommandError(Errors.NOT_FLOAT);
     }
@@ -285,7 +287,14 @@ public final class HashCommands {
       throw new CommandError("ERR increment would produce NaN or Infinity");
     }
     byte[] text = Bytes.of(sum.toFixed());
-    hash.put(request.bytes(), request.offset(2), request.length(2), text, 0, text.length, expireAt);
+    hash.put(
+        request.buffer(2),
+        request.offset(2),
+        request.length(2),
+        ByteBuffer.wrap(text),
+        0,
+        text.length,
+        expireAt);
     request.db().changesField(2);
     request.db().changedFields(entry, hash, 1, "hincrbyfloat", null);
     if (expireAt == Partition.NEVER) {
@@ -380,10 +389,10 @@ public final class HashCommands {
   /** Sets the field at an argument to the value at another; returns whether the field is new. */
   static boolean put(Request request, HashValue hash, int field, int value, long expireAt) {
     return hash.put(
-        request.bytes(),
+        request.buffer(field),
         request.offset(field),
         request.length(field),
-        request.bytes(),
+        request.buffer(value),
         request.offset(value),
         request.length(value),
         expireAt);

@@ -287,8 +287,8 @@ public final class HashExpiryCommands {
       nameDeleted(request, i);
       return DELETED;
     }
-    request.requireRoomForExpiry(i);
-    hash.setExpiry(request.bytes(), request.offset(i), request.length(i), at);
+    request.checkName(request.length(i));
+    hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), at);
     return DONE;
   }
 
@@ -315,7 +315,7 @@ public final class HashExpiryCommands {
 
   /** As HashCommands.findLive, but does not remove an expired field. */
   private static boolean isLive(Request request, HashValue hash, int i) {
-    return hash.find(request.bytes(), request.offset(i), request.length(i)) && hash.isLive();
+    return hash.find(request.buffer(i), request.offset(i), request.length(i)) && hash.isLive();
   }
 
   private static void persist(Request request, RespWriter out) {
@@ -335,7 +335,7 @@ public final class HashExpiryCommands {
         } else if (hash.expireAt() == Partition.NEVER) {
           out.integer(NO_EXPIRY);
         } else {
-          hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
+          hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
           persisted.add(i);
           out.integer(DONE);
         }
@@ -383,7 +383,7 @@ public final class HashExpiryCommands {
       HashValue hash = request.db().hash(entry);
       long bytes = 0;
       for (int i = first; i < request.argc() && out.collects(); i++) {
-        boolean isThere = hash.find(request.bytes(), request.offset(i), request.length(i));
+        boolean isThere = hash.find(request.buffer(i), request.offset(i), request.length(i));
         bytes += RespWriter.bulkBytes(isThere ? hash.valueLength() : 0);
       }
       out.expect(bytes); // too much if a field is named twice, but its client is charged for that
@@ -422,7 +422,7 @@ public final class HashExpiryCommands {
           }
           deleted += stays ? 0 : 1;
         } else if (persists && hash.expireAt() != Partition.NEVER) {
-          hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
+          hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), Partition.NEVER);
           updated.add(i);
         }
       }
@@ -441,7 +441,7 @@ public final class HashExpiryCommands {
     FieldOptions.OfSet options = new FieldOptions.OfSet();
     options.read(request);
     for (int i = options.first; i < request.argc(); i += 2) {
-      request.requireRoomForExpiry(i);
+      request.checkName(request.length(i));
     }
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
@@ -462,7 +462,7 @@ public final class HashExpiryCommands {
     try {
       for (int i = options.first; i < request.argc(); i += 2) {
         if (deletes) {
-          hash.remove(request.bytes(), request.offset(i), request.length(i));
+          hash.remove(request.buffer(i), request.offset(i), request.length(i));
           nameDeleted(request, i);
         } else {
           boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);

@@ -1,15 +1,15 @@
 package io.hydrion.command.hash;
 
-import io.hydrion.command.BulkList;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.hash.HashValue;
 import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
 
 /** HRANDFIELD. */
@@ -80,7 +80,7 @@ final class HashRandom {
   private static void repeated(
       Request request, RespWriter out, HashValue hash, long count, boolean values) {
     if (RandomSelection.isTooMany(request, count)) {
-      throw new CommandError(BulkList.TOO_LARGE);
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     RandomGenerator random = request.random();
     if (!hash.randomLive(random)) {
@@ -103,7 +103,7 @@ final class HashRandom {
     long live = hash.liveSize();
     long count = Math.min(most, live);
     if (live >= DRAWN_FROM && live == hash.size() && count <= live / DRAWN_PART) {
-      MemoryCheck.forBytes(count * DRAWN_BYTES);
+      request.reserve(count * DRAWN_BYTES);
       head(out, count, values);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < count) {
@@ -130,13 +130,19 @@ final class HashRandom {
   }
 
   private static void replyFound(RespWriter out, HashValue hash, boolean values) {
-    byte[] a = hash.bytes();
+    ByteBuffer a = hash.bytes();
     int field = hash.fieldOffset();
     reply(out, a, field, hash.fieldLength(), hash.valueOffset(), hash.valueLength(), values);
   }
 
   private static void reply(
-      RespWriter out, byte[] a, int field, int fieldLength, int value, int length, boolean values) {
+      RespWriter out,
+      ByteBuffer a,
+      int field,
+      int fieldLength,
+      int value,
+      int length,
+      boolean values) {
     if (values && out.isResp3()) {
       out.array(2);
     }

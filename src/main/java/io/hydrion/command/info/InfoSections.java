@@ -321,9 +321,7 @@ public final class InfoSections {
     out.put(Metric.PUBSUB_CLIENTS, context.pubSub().clients());
     out.put(Metric.WATCHING_CLIENTS, watching);
     out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, context.waiters().timed().size());
-    out.put(
-        Metric.CLIENTS_WAITING_FOR_MEMORY,
-        sources.reclaimer().largeRequests().waiting() + context.clientMemory().replies().waiting());
+    out.put(Metric.CLIENTS_WAITING_FOR_MEMORY, context.budget().work().waiting());
     out.put(Metric.TOTAL_WATCHED_KEYS, context.watches().distinctKeys());
     out.put(Metric.TOTAL_BLOCKING_KEYS, awaitedKeys(false));
     out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, awaitedKeys(true));
@@ -374,7 +372,7 @@ public final class InfoSections {
     out.put(Metric.MEM_FRAGMENTATION_BYTES, memory.rss() - memory.used());
     long changes = sources.replication().history().memory();
     MemoryBudget budget = context.budget();
-    out.put(Metric.MEM_NOT_COUNTED_FOR_EVICT, Math.max(0, budget.used() - budget.charged()));
+    out.put(Metric.MEM_NOT_COUNTED_FOR_EVICT, Math.max(0, budget.used() - budget.data()));
     out.put(Metric.MEM_REPLICATION_BACKLOG, changes);
     out.put(Metric.MEM_TOTAL_REPLICATION_BUFFERS, changes);
     out.field("mem_replica_full_sync_buffer", 0);
@@ -388,6 +386,7 @@ public final class InfoSections {
     out.put(Metric.LAZYFREE_PENDING_OBJECTS, 0);
     out.put(Metric.LAZYFREED_OBJECTS, totals.lazyFreed() + context.telemetry().errors().dropped());
     out.put(Metric.MAXMEMORY_EFFECTIVE, budget.limit());
+    out.put(Metric.WORK_MEMORY_LIMIT, budget.work().limit());
     Runtime heap = Runtime.getRuntime();
     out.field("heap_used", heap.totalMemory() - heap.freeMemory());
     out.field("heap_committed", heap.totalMemory());

@@ -216,14 +216,6 @@ public final class MemoryReport {
               "Clients have been closed for their memory in the last five minutes.",
               "The log names them."));
     }
-    if (sources.reclaimer().heapFullAtMillis() > since) {
-      findings.add(
-          warning(
-              "heap-full",
-              "The heap has been full in the last five minutes, which costs keys, requests or"
-                  + " pauses.",
-              "Lower maxmemory, or add memory."));
-    }
   }
 
   static String allocator(InfoSources sources) {
@@ -233,7 +225,7 @@ public final class MemoryReport {
     text.append("arenas: in use ").append(keyspace.memory() - memory.tables());
     text.append(", tables ").append(memory.tables());
     text.append(", chunks ").append(keyspace.slabs().spanBytes());
-    text.append(", slabs ").append(keyspace.slabs().reservedBytes()).append('\n');
+    text.append(", slabs ").append(keyspace.slabs().residentBytes()).append('\n');
     for (int i = 0; i < keyspace.shardCount(); i++) {
       text.append("shard ").append(i).append(": ");
       text.append(keyspace.shard(i).memory()).append('\n');

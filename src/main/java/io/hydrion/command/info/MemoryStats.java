@@ -49,7 +49,7 @@ record MemoryStats(
         keyspace.indexBytes(),
         others,
         others + objects + keyspace.slabs().activeBytes(),
-        others + objects + keyspace.slabs().reservedBytes(),
+        others + objects + keyspace.slabs().residentBytes(),
         ProcessStats.residentBytes(),
         keys);
   }

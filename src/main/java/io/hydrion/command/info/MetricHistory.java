@@ -129,13 +129,14 @@ public final class MetricHistory {
 
   private static void memory(Sample sample, MemoryBudget budget) {
     sample.set(Column.MEMORY_LIMIT, budget.limit());
-    sample.set(Column.MEMORY_CHARGED, budget.charged());
+    sample.set(Column.MEMORY_CHARGED, budget.data());
     for (Part part : Part.values()) {
       Column column =
           switch (part) {
             case KEYS -> Column.MEMORY_KEYS;
             case BACKLOG, REPLICAS -> Column.MEMORY_REPLICATION;
-            case CLIENTS, HTTP, UNAUTHENTICATED, WAITING -> Column.MEMORY_CLIENTS;
+            case CLIENTS, HTTP, UNAUTHENTICATED, WAITING, COMMANDS, RETAINED ->
+                Column.MEMORY_CLIENTS;
             case QUERIES -> Column.MEMORY_QUERIES;
             case EVENTS, APPENDS -> Column.MEMORY_EVENTS;
             default -> Column.MEMORY_OTHER;

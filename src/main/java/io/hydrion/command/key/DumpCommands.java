@@ -162,7 +162,7 @@ public final class DumpCommands {
       throw new CommandError("ERR Invalid TTL value, must be >= 0");
     }
     if (!isWhole(
-        request.bytes(),
+        request.bytes(3),
         request.offset(3),
         request.length(3),
         request.worker().context().flags().skipsChecksums())) {
@@ -172,10 +172,10 @@ public final class DumpCommands {
     try {
       int end = request.offset(3) + request.length(3) - FOOT_BYTES;
       new RdbReader(
-              request.bytes(),
+              request.bytes(3),
               request.offset(3),
               end,
-              Bytes.getShort(request.bytes(), end),
+              Bytes.getShort(request.bytes(3), end),
               new ValueBuilder(draft, draft.partition(), draft.entry())
                   .limitObjects(MemoryCheck.valueBytesMax(request)))
           .readValue();

@@ -183,9 +183,9 @@ public final class GenericCommands {
   private static boolean isSameKey(Request request, int i, int j) {
     return request.length(i) == request.length(j)
         && Bytes.equal(
-            request.bytes(),
+            request.bytes(i),
             request.offset(i),
-            request.bytes(),
+            request.bytes(j),
             request.offset(j),
             request.length(i));
   }

@@ -9,6 +9,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.util.NameBatch;
 import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -20,7 +21,7 @@ final class KeyFilter implements Partition.Visitor {
   private final Database db;
   private final Keyspace keyspace;
   private final boolean removesExpired;
-  private final BulkList found = new BulkList();
+  private final BulkList found;
   private final List<byte[]> expired = new ArrayList<>();
   private final Entry expiredKey = new Entry();
   private MatchPattern pattern = new MatchPattern();
@@ -37,6 +38,7 @@ final class KeyFilter implements Partition.Visitor {
    */
   KeyFilter(Request request, boolean removesExpired) {
     this.removesExpired = removesExpired;
+    found = new BulkList(request);
     db = request.db();
     keyspace = request.keyspace();
   }
@@ -91,7 +93,8 @@ final class KeyFilter implements Partition.Visitor {
   public void visit(Entry entry) {
     visited++;
     if (keyspace.isHidden(entry.slot())
-        || !pattern.matches(entry.keyBytes(), entry.keyOffset(), entry.keyLength())) {
+        || !pattern.matches(
+            ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength())) {
       return;
     }
     if (db.isExpired(entry)) {
@@ -100,7 +103,7 @@ final class KeyFilter implements Partition.Visitor {
         expired.add(entry.copyKey());
       }
     } else if (!isFull() && (!hasType || type.equalsIgnoreCase(entry.typeName()))) {
-      found.add(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+      found.add(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
     }
   }
 

@@ -171,6 +171,6 @@ public final class ObjectCommands {
     boolean aged = request.settings().get(MAXMEMORY) > 0 && (policy.lru() || policy.lfu());
     return !aged
         && entry.valueLength() <= SHARED_DIGITS
-        && entry.bytes()[entry.valueOffset()] != '-';
+        && entry.bytes().get(entry.valueOffset()) != '-';
   }
 }

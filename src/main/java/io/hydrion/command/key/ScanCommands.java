@@ -3,18 +3,18 @@ package io.hydrion.command.key;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.BulkList;
 import io.hydrion.command.MatchPattern;
 import io.hydrion.command.ScanOptions;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.store.arena.Copies;
 import io.hydrion.util.Slots;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -68,13 +68,13 @@ public final class ScanCommands {
 
   private static void keys(Request request, RespWriter out) {
     MatchPattern pattern = new MatchPattern();
-    pattern.set(request.bytes(), request.offset(1), request.length(1));
+    pattern.set(request.bytes(1), request.offset(1), request.length(1));
     KeyFilter filter = new KeyFilter(request, false);
     filter.match(pattern);
     if (!pattern.hasWildcard()) {
       keyNamed(request, filter);
     } else if (!walk(request, filter)) {
-      throw new CommandError(BulkList.TOO_LARGE + ", use SCAN");
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     filter.found().writeTo(out);
   }
@@ -85,7 +85,7 @@ public final class ScanCommands {
     Entry entry =
         request
             .walker()
-            .key(request.bytes(), request.offset(1), request.length(1), keyspace.seed());
+            .key(request.bytes(1), request.offset(1), request.length(1), keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
     request.beginStep(shard.index());
     try {
@@ -213,7 +213,7 @@ public final class ScanCommands {
     }
     long next = scan(request, filter, options.cursor(), options.count());
     if (filter.isFull()) {
-      throw new CommandError(BulkList.TOO_LARGE);
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     out.array(2);
     out.bulk(Long.toUnsignedString(next));

@@ -10,6 +10,7 @@ import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -21,11 +22,13 @@ import io.hydrion.store.list.ListValue;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.text.DoubleText;
 import it.unimi.dsi.fastutil.ints.IntArrays;
 import it.unimi.dsi.fastutil.ints.IntComparator;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -140,18 +143,19 @@ public final class SortCommand {
   private long most = -1;
   private int storeAt;
 
-  private final StringList elements = new StringList();
+  private final StringList elements;
   private int[] order = {};
 
   // The value last found by a pattern.
   private final Entry entry = new Entry();
-  private byte[] value = Bytes.EMPTY;
+  private ByteBuffer value = Buffers.EMPTY;
   private int valueOffset;
   private int valueLength;
 
   private SortCommand(Request request, RespWriter out) {
     this.request = request;
     this.out = out;
+    elements = new StringList(request);
   }
 
   private static void sort(Request request, RespWriter out) {
@@ -213,7 +217,7 @@ public final class SortCommand {
     }
     if (request.is(i, "get") && rest >= 1) {
       if (wanted.isEmpty()) {
-        MemoryCheck.forArguments(request); // all patterns are kept
+        request.reserve(2L * request.byteCount()); // all patterns are kept
       }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
@@ -343,7 +347,7 @@ public final class SortCommand {
   }
 
   private StringList texts(Pattern pattern) {
-    StringList texts = new StringList();
+    StringList texts = new StringList(request);
     for (int i = 0; i < order.length; i++) {
       if (find(pattern, i)) {
         texts.add(value, valueOffset, valueLength);
@@ -361,7 +365,8 @@ public final class SortCommand {
         weights[i] =
             DoubleText.parseBound(elements.bytes(), elements.offset(i), elements.length(i));
       } else if (find(by, i)) {
-        weights[i] = DoubleText.parseBound(value, valueOffset, valueLength);
+        weights[i] =
+            DoubleText.parseBound(Copies.of(value, valueOffset, valueLength), 0, valueLength);
       }
       numbers &= !Double.isNaN(weights[i]);
     }
@@ -378,7 +383,7 @@ public final class SortCommand {
    */
   private boolean find(Pattern pattern, int i, boolean counts) {
     if (pattern.isElement()) {
-      value = elements.bytes();
+      value = ByteBuffer.wrap(elements.bytes());
       valueOffset = elements.offset(i);
       valueLength = elements.length(i);
       return true;
@@ -405,7 +410,7 @@ public final class SortCommand {
       return false;
     }
     HashValue hash = request.db().hash(entry);
-    if (!hash.findLive(pattern, at, pattern.length - at)) {
+    if (!hash.findLive(ByteBuffer.wrap(pattern), at, pattern.length - at)) {
       request.db().expiredFields(entry, hash);
       return false;
     }
@@ -464,12 +469,12 @@ public final class SortCommand {
     ListValue list = draft.list();
     for (int i : order) {
       if (wanted.isEmpty()) {
-        list.push(elements.bytes(), elements.offset(i), elements.length(i), false);
+        list.push(ByteBuffer.wrap(elements.bytes()), elements.offset(i), elements.length(i), false);
       }
       for (Pattern pattern : wanted) {
         boolean found = find(pattern, i);
         list.push(
-            found ? value : Bytes.EMPTY, found ? valueOffset : 0, found ? valueLength : 0, false);
+            found ? value : Buffers.EMPTY, found ? valueOffset : 0, found ? valueLength : 0, false);
       }
     }
     request.db().write(target);

@@ -1,9 +1,11 @@
 package io.hydrion.command.key;
 
-import io.hydrion.command.MemoryCheck;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /** Byte strings, concatenated in one array. */
@@ -12,6 +14,7 @@ final class StringList {
   private static final int INITIAL = 16;
   private static final int BYTES_MAX = Integer.MAX_VALUE - 16;
 
+  private final Request request;
   private byte[] bytes = new byte[INITIAL * INITIAL];
   private int[] offsets = new int[INITIAL];
   private int[] lengths = new int[INITIAL];
@@ -21,18 +24,22 @@ final class StringList {
   /**
    * Adds a string.
    *
-   * @throws StoreFullException when there is no room on the heap
+   * @throws NoMemoryException when there is no room on the heap
    */
-  void add(byte[] a, int off, int len) {
+  StringList(Request request) {
+    this.request = request;
+  }
+
+  void add(ByteBuffer a, int off, int len) {
     if (used > bytes.length - len) {
       long grown = Math.min(BYTES_MAX, Math.max(used + (long) len, bytes.length * 2L));
       if (used + (long) len > grown) {
-        throw new StoreFullException("the strings have more than 2 GiB");
+        throw new NoMemoryException("the strings have more than 2 GiB");
       }
-      MemoryCheck.forGrowing(grown);
+      request.reserve(grown - bytes.length);
       bytes = Copies.of(bytes, 0, (int) grown);
     }
-    System.arraycopy(a, off, bytes, used, len);
+    Buffers.copy(a, off, bytes, used, len);
     put(used, len);
     used += len;
   }
@@ -44,7 +51,8 @@ final class StringList {
 
   private void put(int offset, int length) {
     if (size == offsets.length) {
-      MemoryCheck.forGrowing(size * 16L);
+      request.reserve(size * 16L); // with what is needed to sort them
+
       offsets = Arrays.copyOf(offsets, size * 2);
       lengths = Arrays.copyOf(lengths, size * 2);
     }

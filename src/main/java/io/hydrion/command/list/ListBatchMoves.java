@@ -4,20 +4,21 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.BlockingOptions;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -132,9 +133,9 @@ public final class ListBatchMoves {
     boolean isSame =
         request.length(1) == request.length(2)
             && Bytes.equal(
-                request.bytes(),
+                request.bytes(1),
                 request.offset(1),
-                request.bytes(),
+                request.bytes(2),
                 request.offset(2),
                 request.length(1));
     if (isSame) {
@@ -150,7 +151,7 @@ public final class ListBatchMoves {
     ListValue to = db.otherList(target);
     try {
       push(to, moved);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (!isThere && target.exists()) {
         db.partition(target).delete(target);
       }
@@ -180,9 +181,9 @@ public final class ListBatchMoves {
     long bytes = ListCommands.replyBytes(from, n);
     out.expect(bytes);
     // A long copy may take twice its length, and the target needs its room beside that.
-    MemoryCheck.forBytes((long) n * BYTES_AN_ELEMENT + 3 * bytes);
+    request.reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
-    from.visit(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
+    from.visit(n, (a, at, len) -> elements.add(Buffers.copy(a, at, len)));
     if (isReversed) {
       Collections.reverse(elements);
     }
@@ -194,10 +195,10 @@ public final class ListBatchMoves {
     int pushed = 0;
     try {
       for (byte[] element : toFront ? elements.reversed() : elements) {
-        to.push(element, 0, element.length, toFront);
+        to.push(ByteBuffer.wrap(element), 0, element.length, toFront);
         pushed++;
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       to.trim(pushed, toFront);
       throw full;
     }

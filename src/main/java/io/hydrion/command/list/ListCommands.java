@@ -5,11 +5,11 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.list.ListValue;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -150,8 +150,8 @@ public final class ListCommands {
     ListValue list = request.db().list(entry);
     list.end(true);
     do {
-      if (list.is(request.bytes(), request.offset(3), request.length(3))) {
-        list.insert(request.bytes(), request.offset(4), request.length(4), before);
+      if (list.is(request.buffer(3), request.offset(3), request.length(3))) {
+        list.insert(request.buffer(4), request.offset(4), request.length(4), before);
         request.db().changedElements(entry, list, "linsert");
         request.db().ready(entry);
         out.integer(list.size());
@@ -300,7 +300,7 @@ public final class ListCommands {
     long matches = 0;
     list.end(forward);
     for (long i = 0; i < steps && matches < wanted; i++, list.step(forward)) {
-      if (list.is(request.bytes(), request.offset(2), request.length(2)) && --before < 0) {
+      if (list.is(request.buffer(2), request.offset(2), request.length(2)) && --before < 0) {
         matches++;
         if (out != null) {
           out.integer(forward ? i : size - 1 - i);
@@ -321,9 +321,9 @@ public final class ListCommands {
     int i = 2;
     try {
       for (; i <= last; i++) {
-        list.push(request.bytes(), request.offset(i), request.length(i), front);
+        list.push(request.buffer(i), request.offset(i), request.length(i), front);
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       rollBack(request, entry, list, i - 2, front);
       throw full;
     }
@@ -384,7 +384,7 @@ public final class ListCommands {
     long removed = 0;
     list.end(forward);
     for (boolean more = true; more && removed < most; ) {
-      if (list.is(request.bytes(), request.offset(3), request.length(3))) {
+      if (list.is(request.buffer(3), request.offset(3), request.length(3))) {
         more = list.remove(forward);
         removed++;
       } else {
@@ -409,7 +409,7 @@ public final class ListCommands {
     } else if (!seek(list, request.longAt(2))) {
       out.error("ERR index out of range");
     } else {
-      list.set(request.bytes(), request.offset(3), request.length(3));
+      list.set(request.buffer(3), request.offset(3), request.length(3));
       request.db().changedElements(entry, list, "lset");
       out.ok();
     }

@@ -17,6 +17,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.List;
 
 /** Lists as queues: moving elements between lists, and blocking until there are elements. */
@@ -189,7 +190,7 @@ public final class ListQueues {
       if (find(request, entry)) {
         ListValue list = request.db().list(entry);
         out.array(2);
-        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        out.bulk(request.buffer(i), request.offset(i), request.length(i));
         boolean front = MultiPopOptions.isFirst(options);
         long count = Math.min(MultiPopOptions.count(options), list.size());
         ListCommands.popSeveral(request, out, entry, list, count, front);
@@ -208,7 +209,7 @@ public final class ListQueues {
       if (find(request, entry)) {
         ListValue list = request.db().list(entry);
         out.array(2);
-        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        out.bulk(request.buffer(i), request.offset(i), request.length(i));
         ListCommands.popOne(request, out, entry, list, front);
         request.effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
         return;
@@ -241,9 +242,9 @@ public final class ListQueues {
     ListValue from = db.list(source);
     if (request.length(1) == request.length(2)
         && Bytes.equal(
-            request.bytes(),
+            request.bytes(1),
             request.offset(1),
-            request.bytes(),
+            request.bytes(2),
             request.offset(2),
             request.length(1))) {
       moveWithin(request, out, source, from, fromFront, toFront);
@@ -282,7 +283,7 @@ public final class ListQueues {
     byte[] element = list.copied();
     out.bulk(element, 0, n);
     if (fromFront != toFront) {
-      list.push(element, 0, n, toFront);
+      list.push(ByteBuffer.wrap(element), 0, n, toFront);
       list.pop(fromFront);
     }
     request.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");

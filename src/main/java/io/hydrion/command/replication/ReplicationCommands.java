@@ -312,7 +312,7 @@ public final class ReplicationCommands {
   /** The primary tells which events were appended to its store. */
   private void followEvents(Request request) {
     try {
-      events.replication().applyRecords(request.bytes(), request.offset(2), request.length(2));
+      events.replication().applyRecords(request.bytes(2), request.offset(2), request.length(2));
     } catch (IOException e) {
       LOG.warn("Cannot follow the primary's events now: {}", e.toString());
       request.session().closeAfterReply();

@@ -203,7 +203,7 @@ public final class FunctionCommands {
             "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
       }
     }
-    if (!DumpCommands.isWhole(request.bytes(), request.offset(2), request.length(2), false)) {
+    if (!DumpCommands.isWhole(request.bytes(2), request.offset(2), request.length(2), false)) {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     try {

@@ -17,6 +17,7 @@ import io.hydrion.util.text.DoubleText;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -48,8 +49,8 @@ final class DatasetDigest {
   }
 
   /** Adds bytes whose order does not matter. */
-  private void join(byte[] bytes, int off, int len) {
-    sha1.update(bytes, off, len);
+  private void join(ByteBuffer bytes, int off, int len) {
+    sha1.update(bytes.slice(off, len));
     byte[] hash = sha1.digest();
     for (int i = 0; i < SIZE; i++) {
       digest[i] ^= hash[i];
@@ -57,7 +58,7 @@ final class DatasetDigest {
   }
 
   /** Adds bytes whose order matters. */
-  private void mix(byte[] bytes, int off, int len) {
+  private void mix(ByteBuffer bytes, int off, int len) {
     join(bytes, off, len);
     byte[] hash = sha1.digest(digest);
     System.arraycopy(hash, 0, digest, 0, SIZE);
@@ -67,7 +68,7 @@ final class DatasetDigest {
     byte[] bytes = {
       (byte) (value >>> 24), (byte) (value >>> 16), (byte) (value >>> 8), (byte) value
     };
-    mix(bytes, 0, bytes.length);
+    mix(ByteBuffer.wrap(bytes), 0, bytes.length);
   }
 
   /** Starts a database. */
@@ -78,9 +79,9 @@ final class DatasetDigest {
   /** Adds a key of the database; keys may come in any order. */
   void key(Partition partition, Entry entry) {
     DatasetDigest one = new DatasetDigest();
-    one.mix(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+    one.mix(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
     one.value(partition, entry);
-    join(one.digest, 0, SIZE);
+    join(ByteBuffer.wrap(one.digest), 0, SIZE);
   }
 
   /** Adds a value and whether it expires. */
@@ -102,7 +103,7 @@ final class DatasetDigest {
       case STRING -> mix(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     if (entry.hasExpiry()) {
-      join(EXPIRES, 0, EXPIRES.length);
+      join(ByteBuffer.wrap(EXPIRES), 0, EXPIRES.length);
     }
   }
 
@@ -116,10 +117,10 @@ final class DatasetDigest {
     for (boolean more = array.seek(0, true); more; more = array.step(true)) {
       if (isSparse) {
         byte[] text = Bytes.of(Long.toUnsignedString(array.index()));
-        mix(text, 0, text.length);
+        mix(ByteBuffer.wrap(text), 0, text.length);
       } else {
         for (; index < array.index(); index++) {
-          mix(NO_ELEMENT, 0, NO_ELEMENT.length);
+          mix(ByteBuffer.wrap(NO_ELEMENT), 0, NO_ELEMENT.length);
         }
         index++;
       }
@@ -133,7 +134,7 @@ final class DatasetDigest {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    mix(sha1.digest(), 0, SIZE);
+    mix(ByteBuffer.wrap(sha1.digest()), 0, SIZE);
   }
 
   /** Adds IDs, fields and values one after another. */
@@ -142,7 +143,7 @@ final class DatasetDigest {
     at.seek(0, 0, -1, -1, false);
     while (at.next()) {
       byte[] id = Bytes.of(Long.toUnsignedString(at.ms()) + "." + Long.toUnsignedString(at.seq()));
-      mix(id, 0, id.length);
+      mix(ByteBuffer.wrap(id), 0, id.length);
       at.openFields();
       while (at.nextField()) {
         mix(at.bytes(), at.fieldOffset(), at.fieldLength());
@@ -152,12 +153,12 @@ final class DatasetDigest {
   }
 
   /** Adds members in any order, but each with its own score. */
-  private void scored(byte[] a, int at, int n, double score) {
+  private void scored(ByteBuffer a, int at, int n, double score) {
     DatasetDigest one = new DatasetDigest();
     byte[] text = new byte[DoubleText.LENGTH_MAX];
     one.mix(a, at, n);
-    one.mix(text, 0, DoubleText.putWithExponent(text, 0, score));
-    join(one.digest, 0, SIZE);
+    one.mix(ByteBuffer.wrap(text), 0, DoubleText.putWithExponent(text, 0, score));
+    join(ByteBuffer.wrap(one.digest), 0, SIZE);
   }
 
   /** Adds fields in any order, but each with its own value. */
@@ -168,9 +169,9 @@ final class DatasetDigest {
       one.mix(a, field, fieldLength);
       one.mix(a, value, valueLength);
       if (expireAt != Partition.NEVER) {
-        one.join(FIELD_EXPIRES, 0, FIELD_EXPIRES.length);
+        one.join(ByteBuffer.wrap(FIELD_EXPIRES), 0, FIELD_EXPIRES.length);
       }
-      join(one.digest, 0, SIZE);
+      join(ByteBuffer.wrap(one.digest), 0, SIZE);
     };
   }
 

@@ -31,9 +31,11 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import io.hydrion.util.text.Printable;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -319,7 +321,7 @@ public final class DebugCommands {
                 RdbOutput value = new RdbOutput(false);
                 new RdbWriter(value).writeValue(request.db().partition(entry), entry);
                 int shown = Math.min(value.size(), LOGGED_BYTES_MAX);
-                Monitors.quote(text, value.array(), 0, shown);
+                Monitors.quote(text, ByteBuffer.wrap(value.array()), 0, shown);
                 text.append(", ").append(value.size()).append(" bytes");
               }
             });
@@ -366,7 +368,7 @@ public final class DebugCommands {
   private static long serializedLength(Entry entry) {
     int n = entry.valueLength();
     if (entry.isInteger()) {
-      long value = Bytes.parseLong(entry.bytes(), entry.valueOffset(), n);
+      long value = Buffers.parseLong(entry.bytes(), entry.valueOffset(), n);
       if (value == (byte) value) {
         return 2;
       } else if (value == (short) value) {
@@ -407,7 +409,7 @@ public final class DebugCommands {
       try {
         if (!request.db().peek(entry)) {
           request.db().resizeQuietly(entry, value.length, Encoding.RAW);
-          System.arraycopy(value, 0, entry.bytes(), entry.valueOffset(), value.length);
+          Buffers.copy(value, 0, entry.bytes(), entry.valueOffset(), value.length);
           request.db().signalChange(entry, 0, ""); // WATCH is invalidated, but no change is counted
         }
       } finally {

@@ -154,15 +154,15 @@ public final class ServerCommands {
       out.error(Errors.DB_INDEX);
     } else {
       GenericCommands.requireCompatible(request, (int) request.longAt(1), (int) request.longAt(2));
-      requireRoom(request, (int) request.longAt(1), (int) request.longAt(2));
-      requireRoom(request, (int) request.longAt(2), (int) request.longAt(1));
+      requireFit(request, (int) request.longAt(1), (int) request.longAt(2));
+      requireFit(request, (int) request.longAt(2), (int) request.longAt(1));
       request.db().swap((int) request.longAt(1), (int) request.longAt(2));
       out.ok();
     }
   }
 
   /** Checks that all keys of a database fit into the limit of another. */
-  private static void requireRoom(Request request, int from, int to) {
+  private static void requireFit(Request request, int from, int to) {
     NamedStore store = request.keyspace().stores().of(to);
     if (store != null
         && from != to

@@ -5,7 +5,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.algorithm.hll.HyperLogLog;
 import io.hydrion.command.BulkList;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -17,6 +16,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.type.ValueDraft;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -119,7 +119,7 @@ public final class SetAlgebra {
       build(operation, sets, result);
       SetCommands.replyAll(result, out);
     } else {
-      BulkList found = new BulkList();
+      BulkList found = new BulkList(request);
       walk(operation, sets, found::add);
       found.requireWhole();
       found.writeSetTo(out);
@@ -221,7 +221,7 @@ public final class SetAlgebra {
 
   /** Whether a member of the set at an index belongs to the result and is in no earlier set. */
   private static boolean counts(
-      Operation operation, List<SetValue> sets, int index, byte[] a, int at, int n) {
+      Operation operation, List<SetValue> sets, int index, ByteBuffer a, int at, int n) {
     return switch (operation) {
       case INTERSECTION -> areIn(sets, 1, sets.size(), a, at, n);
       case UNION -> !isInAny(sets, 0, index, a, at, n);
@@ -235,7 +235,7 @@ public final class SetAlgebra {
    */
   private static @Nullable List<SetValue> operands(
       Request request, Operation operation, int first, int count) {
-    MemoryCheck.forBytes((long) count * BYTES_A_SET);
+    request.reserve((long) count * BYTES_A_SET);
     List<SetValue> sets = new ArrayList<>();
     boolean isFirstThere = false;
     Entry entry = new Entry();
@@ -346,7 +346,7 @@ public final class SetAlgebra {
   }
 
   /** Whether all sets of a range contain a member. */
-  private static boolean areIn(List<SetValue> sets, int from, int to, byte[] a, int at, int n) {
+  private static boolean areIn(List<SetValue> sets, int from, int to, ByteBuffer a, int at, int n) {
     for (int i = from; i < to; i++) {
       if (!sets.get(i).contains(a, at, n)) {
         return false;
@@ -356,7 +356,8 @@ public final class SetAlgebra {
   }
 
   /** Whether any set of a range contains a member. */
-  private static boolean isInAny(List<SetValue> sets, int from, int to, byte[] a, int at, int n) {
+  private static boolean isInAny(
+      List<SetValue> sets, int from, int to, ByteBuffer a, int at, int n) {
     for (int i = from; i < to; i++) {
       if (sets.get(i).contains(a, at, n)) {
         return true;

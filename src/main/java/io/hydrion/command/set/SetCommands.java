@@ -4,7 +4,6 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.BulkList;
 import io.hydrion.command.ElementScan;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
@@ -13,15 +12,16 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.type.ValueDraft;
 import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
@@ -120,7 +120,7 @@ public final class SetCommands {
     long added = 0;
     try {
       for (int i = 2; i < request.argc(); i++) {
-        added += set.add(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
+        added += set.add(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
       }
     } finally {
       if (added > 0) {
@@ -136,7 +136,7 @@ public final class SetCommands {
   }
 
   private static boolean contains(SetValue set, Request request, int i) {
-    return set.contains(request.bytes(), request.offset(i), request.length(i));
+    return set.contains(request.buffer(i), request.offset(i), request.length(i));
   }
 
   private static void members(Request request, RespWriter out) {
@@ -176,10 +176,10 @@ public final class SetCommands {
       out.integer(isThere ? 1 : 0);
       return;
     }
-    boolean isNew = destination.add(request.bytes(), request.offset(3), request.length(3));
+    boolean isNew = destination.add(request.buffer(3), request.offset(3), request.length(3));
     db.peek(from);
     source = db.set(from);
-    if (source.remove(request.bytes(), request.offset(3), request.length(3))) {
+    if (source.remove(request.buffer(3), request.offset(3), request.length(3))) {
       db.changedElements(from, source, "srem");
     }
     if (isNew) {
@@ -220,7 +220,7 @@ public final class SetCommands {
 
   private static void popOne(Request request, SetValue set, long i, long count, RespWriter out) {
     set.random(request.random());
-    byte[] a = set.bytes();
+    ByteBuffer a = set.bytes();
     if (i == 0) {
       out.expect(set.length());
     }
@@ -230,7 +230,8 @@ public final class SetCommands {
   }
 
   /** Names the removal of a member, the i-th of several, as an effect: many share a command. */
-  private static void nameRemoval(Request request, long i, long count, byte[] a, int off, int len) {
+  private static void nameRemoval(
+      Request request, long i, long count, ByteBuffer a, int off, int len) {
     if (i % REMOVED_MAX == 0) {
       int members = (int) Math.min(REMOVED_MAX, count - i);
       Effects unused = request.effect(2 + members).word("SREM").argument(request, 1);
@@ -289,7 +290,9 @@ public final class SetCommands {
             kept.addAbsent(a, at, n);
           }
         });
-    request.requireHeadroom(); // once the removals are named, they are logged
+    if (request.keyspace().slabs().isFull()) {
+      throw NoMemoryException.forData(0);
+    } // once the removals are named, they are logged
     out.set(count);
     long[] taken = {0};
     RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));
@@ -302,7 +305,7 @@ public final class SetCommands {
         });
     try {
       request.db().storeDraft(entry, draft, entry.expireAt());
-    } catch (StoreFullException e) { // another thread has taken the headroom
+    } catch (NoMemoryException e) { // another thread has taken the headroom
       request.worker().effects().retract();
       throw e;
     }
@@ -338,7 +341,7 @@ public final class SetCommands {
 
   private static void draw(SetValue set, RandomGenerator random, RespWriter out) {
     set.random(random);
-    byte[] a = set.bytes();
+    ByteBuffer a = set.bytes();
     out.bulk(a, set.offset(), set.length());
   }
 
@@ -348,7 +351,7 @@ public final class SetCommands {
    */
   private static void drawEach(Request request, SetValue set, long count, RespWriter out) {
     if (RandomSelection.isTooMany(request, count)) {
-      throw new CommandError(BulkList.TOO_LARGE);
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     out.array(count);
     for (long i = 0; i < count && !request.session().isCutOff(); i++) {
@@ -362,13 +365,13 @@ public final class SetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      MemoryCheck.forBytes(wanted * DRAWN_BYTES);
+      request.reserve(wanted * DRAWN_BYTES);
       out.array(wanted);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {
         set.random(random);
         if (drawn.add(set.place())) {
-          byte[] a = set.bytes();
+          ByteBuffer a = set.bytes();
           out.bulk(a, set.offset(), set.length());
         }
       }
@@ -391,7 +394,7 @@ public final class SetCommands {
     long removed = 0;
     try {
       for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
-        removed += set.remove(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
+        removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
       }
     } finally {
       if (removed > 0) {

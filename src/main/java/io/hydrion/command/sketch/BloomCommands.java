@@ -238,7 +238,7 @@ public final class BloomCommands {
     IntFunction<Addition> add =
         i -> {
           Addition outcome =
-              filter.add(request.bytes(), request.offset(i), request.length(i), allowance);
+              filter.add(request.bytes(i), request.offset(i), request.length(i), allowance);
           require(
               outcome != Addition.FULL,
               filter.isScaling()

@@ -124,7 +124,7 @@ public final class CountMinCommands {
     out.array(request.argc() / 2 - 1);
     for (int i = 2; i < request.argc(); i += 2) {
       long count =
-          sketch.add(request.bytes(), request.offset(i), request.length(i), request.longAt(i + 1));
+          sketch.add(request.bytes(i), request.offset(i), request.length(i), request.longAt(i + 1));
       if (count == CountMinValue.COUNT_MAX && !request.isReplaying()) { // a replay has not failed
         out.error("CMS: INCRBY overflow");
       } else {
@@ -140,7 +140,7 @@ public final class CountMinCommands {
     replyEach(
         request,
         out,
-        i -> out.integer(sketch.estimate(request.bytes(), request.offset(i), request.length(i))));
+        i -> out.integer(sketch.estimate(request.bytes(i), request.offset(i), request.length(i))));
   }
 
   private static void merge(Request request, RespWriter out) {

@@ -244,9 +244,9 @@ public final class CuckooCommands {
         i ->
             onlyNew
                     && filter.mayContain(
-                        request.bytes(), request.offset(i), request.length(i), allowance)
+                        request.bytes(i), request.offset(i), request.length(i), allowance)
                 ? Addition.PRESENT
-                : filter.add(request.bytes(), request.offset(i), request.length(i), allowance);
+                : filter.add(request.bytes(i), request.offset(i), request.length(i), allowance);
     return batch
         .add(entry, add, Addition.ADDED::equals)
         .logAs(onlyNew ? "CF.INSERTNX" : "CF.INSERT", "ITEMS");
@@ -262,7 +262,7 @@ public final class CuckooCommands {
         filter == null
             ? 0
             : filter.count(
-                request.bytes(), request.offset(2), request.length(2), allowance(request)));
+                request.bytes(2), request.offset(2), request.length(2), allowance(request)));
   }
 
   private static void delete(Request request, RespWriter out) {
@@ -272,7 +272,7 @@ public final class CuckooCommands {
       throw new CommandError("Not found");
     }
     boolean isRemoved =
-        filter.remove(request.bytes(), request.offset(2), request.length(2), allowance(request));
+        filter.remove(request.bytes(2), request.offset(2), request.length(2), allowance(request));
     if (isRemoved) {
       request.db().changedObject(entry);
     }

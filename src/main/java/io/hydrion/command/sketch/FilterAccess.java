@@ -54,7 +54,7 @@ final class FilterAccess {
         i ->
             filter != null
                 && filter.mayContain(
-                    request.bytes(), request.offset(i), request.length(i), allowance);
+                    request.bytes(i), request.offset(i), request.length(i), allowance);
     if (request.command().arity() > 0) {
       out.bool(isThere.test(2));
     } else {
@@ -75,7 +75,7 @@ final class FilterAccess {
 
   /** The data of LOADCHUNK. */
   static ByteBuffer chunk(Request request) {
-    return ByteBuffer.wrap(request.bytes(), request.offset(3), request.length(3));
+    return ByteBuffer.wrap(request.bytes(3), request.offset(3), request.length(3));
   }
 
   /** The position of the value of an option of INSERT. */

@@ -1,16 +1,13 @@
 package io.hydrion.command.sketch;
 
-import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.sketch.Allowance;
 import io.hydrion.store.Entry;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -41,7 +38,8 @@ final class ItemBatch<T> {
     this.first = first;
     this.step = step;
     int count = (request.argc() - first) / step;
-    outcomes = Copies.make((long) Long.BYTES * count, () -> new ArrayList<>(count));
+    request.reserve((long) Long.BYTES * count);
+    outcomes = new ArrayList<>(count);
   }
 
   /**
@@ -50,44 +48,24 @@ final class ItemBatch<T> {
   ItemBatch<T> add(Entry entry, IntFunction<T> add, Predicate<T> isChange) {
     try {
       for (int i = first; i < request.argc(); i += step) {
-        outcomes.add(addOne(entry, add, i));
+        outcomes.add(add.apply(i));
         hasChanged |= isChange.test(outcomes.getLast());
       }
     } catch (CommandError e) {
       error = e.getMessage();
     } catch (Allowance.ExceededException e) {
       error = SketchAccess.TOO_MUCH_WORK;
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       if (!hasChanged || request.isReplaying()) {
-        throw e; // it runs again once there is room, or the replay has failed
+        throw e;
       }
-      error = Errors.OUT_OF_MEMORY;
+      error = Errors.of(e);
     } finally {
       if (hasChanged) {
         request.db().changedObject(entry);
       }
     }
     return this;
-  }
-
-  /** A command that has changed something cannot be repeated, so it makes room by itself. */
-  private T addOne(Entry entry, IntFunction<T> add, int position) {
-    long room = 0;
-    for (int failures = 1; ; failures++) {
-      try {
-        return add.apply(position);
-      } catch (StoreFullException e) {
-        if (!hasChanged || e.bytes() == 0 || failures > CommandExecutor.REPEATS_MAX) {
-          throw e;
-        }
-        room = CommandExecutor.nextRoom(room, e.bytes() + SlabAllocator.SMALL_MAX, failures);
-        boolean hasRoom = request.worker().context().reclaim().get().makeRoomNested(request, room);
-        request.db().write(request.key(1, entry));
-        if (!hasRoom) {
-          throw e;
-        }
-      }
-    }
   }
 
   /** Logs a command with the key, some words, and the items that have not failed. */

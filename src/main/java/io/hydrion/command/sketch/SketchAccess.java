@@ -10,7 +10,6 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.sketch.Allowance;
 import io.hydrion.sketch.Sketch;
 import io.hydrion.store.Entry;
-import io.hydrion.store.arena.Copies;
 import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
 import java.util.function.IntConsumer;
@@ -58,7 +57,6 @@ final class SketchAccess {
           require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
           MemoryCheck.forStore(request, bytes + more);
           MemoryCheck.forValue(request, more);
-          MemoryCheck.forSmallObjects(request);
         });
   }
 
@@ -103,7 +101,7 @@ final class SketchAccess {
   }
 
   static double real(Request request, int i, String error) {
-    double value = DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
+    double value = DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
     require(!Double.isNaN(value), error);
     return value;
   }
@@ -135,7 +133,8 @@ final class SketchAccess {
   static void replyEach(
       Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
     int count = request.argc() - 2;
-    long[] answers = Copies.make((long) Long.BYTES * count, () -> new long[count]);
+    request.reserve((long) Long.BYTES * count);
+    long[] answers = new long[count];
     Arrays.setAll(answers, i -> answer.applyAsLong(i + 2));
     replyEach(request, out, i -> element.accept(answers[i - 2]));
   }

@@ -25,7 +25,6 @@ import io.hydrion.sketch.Allowance;
 import io.hydrion.sketch.TDigestValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import io.hydrion.store.arena.Copies;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -140,7 +139,8 @@ public final class TDigestCommands {
   /** The arguments after the key. */
   private static double[] reals(Request request, String name) {
     int count = request.argc() - 2;
-    double[] values = Copies.make((long) Double.BYTES * count, () -> new double[count]);
+    request.reserve((long) Double.BYTES * count);
+    double[] values = new double[count];
     String error = ERR + "error parsing " + name;
     Arrays.setAll(values, i -> real(request, i + 2, error));
     return values;

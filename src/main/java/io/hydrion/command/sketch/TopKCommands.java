@@ -15,7 +15,6 @@ import static io.hydrion.command.sketch.SketchAccess.requireArity;
 import static io.hydrion.commandspec.CommandFlags.FAST;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
@@ -108,14 +107,14 @@ public final class TopKCommands {
     requireArity(request, !hasIncrements || request.argc() % 2 == 0);
     Entry entry = request.writeKey(1);
     TopKValue sketch = sketch(request, entry);
-    MemoryCheck.forBytes(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
+    request.reserve(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
     Allowance allowance = allowance(request);
     IntFunction<Optional<byte[]>> add =
         i -> {
           int times =
               hasIncrements ? (int) integer(request, i + 1, 0, INCREMENT_MAX, BAD_INCREMENT) : 1;
           return Optional.ofNullable(
-              sketch.add(request.bytes(), request.offset(i), request.length(i), times, allowance));
+              sketch.add(request.bytes(i), request.offset(i), request.length(i), times, allowance));
         };
     new ItemBatch<Optional<byte[]>>(request, 2, hasIncrements ? 2 : 1)
         .add(entry, add, expelled -> true)
@@ -130,7 +129,7 @@ public final class TopKCommands {
         request,
         out,
         i ->
-            sketch.contains(request.bytes(), request.offset(i), request.length(i), allowance)
+            sketch.contains(request.bytes(i), request.offset(i), request.length(i), allowance)
                 ? 1
                 : 0,
         answer -> out.bool(answer == 1));
@@ -142,7 +141,7 @@ public final class TopKCommands {
     replyEach(
         request,
         out,
-        i -> sketch.estimate(request.bytes(), request.offset(i), request.length(i), allowance),
+        i -> sketch.estimate(request.bytes(i), request.offset(i), request.length(i), allowance),
         out::integer);
   }
 

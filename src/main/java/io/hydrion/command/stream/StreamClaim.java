@@ -84,7 +84,8 @@ final class StreamClaim {
 
   /** Creates the consumer or updates when it was last seen, even if it gets nothing. */
   void begin() {
-    isConsumerUnnamed = group.consumer(request.bytes(), request.offset(3), request.length(3)) == 0;
+    isConsumerUnnamed =
+        group.consumer(request.buffer(3), request.offset(3), request.length(3)) == 0;
     consumer = StreamReadCommands.consumer(request, streamEntry, group, 3, now());
   }
 

@@ -107,7 +107,7 @@ public final class StreamDeleteCommands {
     boolean isChanged = false;
     boolean isDeleted = false;
     for (int i = options.first; i < options.end; i++) {
-      ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
+      ConsumerGroup group = stream.group(request.buffer(2), request.offset(2), request.length(2));
       int result = NOT_THERE;
       if (id.isId(request, i) && group != null && group.findPending(id.ms, id.seq)) {
         group.removePending();

@@ -133,7 +133,7 @@ public final class StreamGroupCommands {
 
   /** The group of a subcommand. */
   private static ConsumerGroup group(Request request, StreamValue stream) {
-    ConsumerGroup group = stream.group(request.bytes(), request.offset(3), request.length(3));
+    ConsumerGroup group = stream.group(request.buffer(3), request.offset(3), request.length(3));
     if (group == null) {
       throw StreamReplies.noGroupOfKey(request, 2, 3);
     }
@@ -141,7 +141,7 @@ public final class StreamGroupCommands {
   }
 
   private static boolean isLastId(Request request) {
-    return request.length(4) == 1 && request.bytes()[request.offset(4)] == '$';
+    return request.length(4) == 1 && request.bytes(4)[request.offset(4)] == '$';
   }
 
   private static void create(Request request, RespWriter out) {
@@ -159,12 +159,13 @@ public final class StreamGroupCommands {
     } else {
       id.parse(request, 4);
     }
-    if (stream.group(request.bytes(), request.offset(3), request.length(3)) != null) {
+    if (stream.group(request.buffer(3), request.offset(3), request.length(3)) != null) {
       throw new CommandError("BUSYGROUP Consumer Group name already exists");
     }
     boolean isNew = !entry.exists();
     long read = options.entriesRead(entry, stream);
-    stream.createGroup(request.bytes(), request.offset(3), request.length(3), id.ms, id.seq, read);
+    stream.createGroup(
+        request.buffer(3), request.offset(3), request.length(3), id.ms, id.seq, read);
     stream.rehome();
     if (isNew) {
       request.db().changedValue(entry);
@@ -179,9 +180,9 @@ public final class StreamGroupCommands {
     Entry entry = request.key(2);
     StreamValue stream = stream(request, entry, false);
     ConsumerGroup group = group(request, stream);
-    boolean isNew = group.consumer(request.bytes(), request.offset(4), request.length(4)) == 0;
+    boolean isNew = group.consumer(request.buffer(4), request.offset(4), request.length(4)) == 0;
     if (isNew) {
-      group.createConsumer(request.bytes(), request.offset(4), request.length(4), request.now());
+      group.createConsumer(request.buffer(4), request.offset(4), request.length(4), request.now());
       stream.rehome();
       request.db().changedGroups(entry, "xgroup-createconsumer");
     }
@@ -192,7 +193,7 @@ public final class StreamGroupCommands {
     Entry entry = request.key(2);
     StreamValue stream = stream(request, entry, false);
     ConsumerGroup group = group(request, stream);
-    int consumer = group.consumer(request.bytes(), request.offset(4), request.length(4));
+    int consumer = group.consumer(request.buffer(4), request.offset(4), request.length(4));
     long pending = 0;
     if (consumer != 0) {
       pending = group.pendingOf(consumer);
@@ -207,7 +208,7 @@ public final class StreamGroupCommands {
   private static void destroy(Request request, RespWriter out) {
     Entry entry = request.key(2);
     StreamValue stream = stream(request, entry, false);
-    boolean isThere = stream.destroyGroup(request.bytes(), request.offset(3), request.length(3));
+    boolean isThere = stream.destroyGroup(request.buffer(3), request.offset(3), request.length(3));
     if (isThere) {
       stream.rehome();
       request.db().changedGroups(entry, "xgroup-destroy");

@@ -32,14 +32,14 @@ final class StreamId {
 
   /** As {@link #parse}, but ms-* is allowed too. */
   void parseOpen(Request request, int i) {
-    if (!read(request.bytes(), request.offset(i), request.length(i), 0, false, true)) {
+    if (!read(request.bytes(i), request.offset(i), request.length(i), 0, false, true)) {
       throw new CommandError(INVALID);
     }
   }
 
   /** As {@link #parse}, but + and - mean the highest and the lowest ID. */
   void parseAny(Request request, int i) {
-    if (!read(request.bytes(), request.offset(i), request.length(i), 0, true, false)) {
+    if (!read(request.bytes(i), request.offset(i), request.length(i), 0, true, false)) {
       throw new CommandError(INVALID);
     }
   }
@@ -54,7 +54,7 @@ final class StreamId {
 
   /** Parses an argument if it is an ID other than + and -. */
   boolean isId(Request request, int i) {
-    return read(request.bytes(), request.offset(i), request.length(i), 0, false, false);
+    return read(request.bytes(i), request.offset(i), request.length(i), 0, false, false);
   }
 
   /** Parses the start of an interval; "(" excludes it. */
@@ -68,7 +68,7 @@ final class StreamId {
   }
 
   private void parseBound(Request request, int i, boolean isStart) {
-    byte[] a = request.bytes();
+    byte[] a = request.bytes(i);
     int off = request.offset(i);
     int len = request.length(i);
     long missing = isStart ? 0 : HIGHEST;

@@ -18,6 +18,7 @@ import io.hydrion.store.stream.StreamProducers;
 import io.hydrion.store.stream.StreamProducers.NewId;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -67,10 +68,10 @@ public final class StreamIdempotencyCommands {
     HashStream128 hash = Hashing.xxh3_128().hashStream();
     for (int i = first; i + 1 < request.argc(); i += 2) {
       hash.reset();
-      hash.putBytes(request.bytes(), request.offset(i), request.length(i))
+      hash.putBytes(request.bytes(i), request.offset(i), request.length(i))
           .putLong(request.length(i));
       HashValue128 pair =
-          hash.putBytes(request.bytes(), request.offset(i + 1), request.length(i + 1)).get();
+          hash.putBytes(request.bytes(i + 1), request.offset(i + 1), request.length(i + 1)).get();
       sumLow += pair.getLeastSignificantBits();
       sumHigh += pair.getMostSignificantBits();
       xorLow ^= pair.getLeastSignificantBits();
@@ -95,14 +96,16 @@ public final class StreamIdempotencyCommands {
     }
     int at = request.offset(options.producer);
     int length = request.length(options.producer);
-    producers.expire(request.bytes(), at, length, request.now() - producers.duration() * 1000L);
+    producers.expire(
+        request.buffer(options.producer), at, length, request.now() - producers.duration() * 1000L);
     if (request.isReplaying() && options.hasId) {
       if (stream.compareLast(options.id.ms, options.id.seq) < 0) {
-        producers.forget(request.bytes(), at, length, mark);
+        producers.forget(request.buffer(options.producer), at, length, mark);
         return false;
       }
     } else {
-      int found = producers.find(request.bytes(), at, length, mark, 0, mark.length);
+      int found =
+          producers.find(request.buffer(options.producer), at, length, mark, 0, mark.length);
       if (found == 0) {
         return false;
       }
@@ -201,10 +204,12 @@ public final class StreamIdempotencyCommands {
     StreamProducers producers = stream.producers();
     NewId next = newId(request, 2, request.copy(3));
     byte[] producer = next.producer();
-    int found = producers.find(producer, 0, producer.length, next.id(), 0, next.id().length);
+    int found =
+        producers.find(
+            ByteBuffer.wrap(producer), 0, producer.length, next.id(), 0, next.id().length);
     if (found == 0 || request.isReplaying()) { // it may have expired only where it was logged
       boolean isFirst = !producers.exists();
-      producers.forget(producer, 0, producer.length, next.id());
+      producers.forget(ByteBuffer.wrap(producer), 0, producer.length, next.id());
       producers.add(next, id.ms, id.seq, () -> {});
       if (isFirst && request.isLogged()) {
         StreamEffects.firstIdempotentId(request, next, id);

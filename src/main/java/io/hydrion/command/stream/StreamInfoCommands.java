@@ -81,7 +81,7 @@ public final class StreamInfoCommands {
 
   private static void consumers(Request request, RespWriter out) {
     StreamValue stream = streamOf(request);
-    ConsumerGroup group = stream.group(request.bytes(), request.offset(3), request.length(3));
+    ConsumerGroup group = stream.group(request.buffer(3), request.offset(3), request.length(3));
     if (group == null) {
       throw StreamReplies.noGroupOfKey(request, 2, 3);
     }

@@ -5,11 +5,11 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.util.Bytes;
@@ -80,7 +80,7 @@ public final class StreamPendingCommands {
   private StreamPendingCommands() {}
 
   private static @Nullable ConsumerGroup group(Request request, StreamValue stream) {
-    return stream.group(request.bytes(), request.offset(2), request.length(2));
+    return stream.group(request.buffer(2), request.offset(2), request.length(2));
   }
 
   private static void acknowledge(Request request, RespWriter out) {
@@ -110,7 +110,7 @@ public final class StreamPendingCommands {
   // ---- claiming
 
   private static void autoClaim(Request request, RespWriter out) {
-    request.requireHeapWithinLimit();
+    request.checkDataLimit();
     Entry entry = request.readKey(1);
     if (!request.isLong(4)) {
       throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
@@ -165,7 +165,7 @@ public final class StreamPendingCommands {
               case GONE -> gone;
               case LEFT -> null;
             };
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         if (claimed.isEmpty() && gone.isEmpty()) {
           throw full;
         }
@@ -192,7 +192,7 @@ public final class StreamPendingCommands {
   }
 
   private static void claim(Request request, RespWriter out) {
-    request.requireHeapWithinLimit();
+    request.checkDataLimit();
     Entry entry = request.readKey(1);
     StreamValue stream = request.db().stream(entry);
     ConsumerGroup group = group(request, stream);
@@ -219,7 +219,7 @@ public final class StreamPendingCommands {
         if (id.isId(request, i) && claim.take(id.ms, id.seq, i) == StreamClaim.Outcome.TAKEN) {
           claimed.add(i);
         }
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         if (claimed.isEmpty()) {
           throw full;
         }
@@ -322,7 +322,8 @@ public final class StreamPendingCommands {
     int consumer = 0;
     if (request.argc() > range + 3) {
       consumer =
-          group.consumer(request.bytes(), request.offset(range + 3), request.length(range + 3));
+          group.consumer(
+              request.buffer(range + 3), request.offset(range + 3), request.length(range + 3));
       if (consumer == 0) {
         out.array(0);
         return;

@@ -8,12 +8,12 @@ import io.hydrion.command.BlockingOptions;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamCursor;
 import io.hydrion.store.stream.StreamValue;
@@ -111,7 +111,7 @@ public final class StreamReadCommands {
   }
 
   private static void readGroup(Request request, RespWriter out) {
-    request.requireHeapWithinLimit();
+    request.checkDataLimit();
     request.logOnlyNamed(); // only the named effects
     new StreamReadCommands(request, out, true).run();
   }
@@ -215,7 +215,7 @@ public final class StreamReadCommands {
   }
 
   private boolean isSign(int i, char sign) {
-    return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
+    return request.length(i) == 1 && request.bytes(i)[request.offset(i)] == sign;
   }
 
   /** Checks the key, the group and the ID of a stream. */
@@ -251,7 +251,7 @@ public final class StreamReadCommands {
   }
 
   private @Nullable ConsumerGroup groupOf(StreamValue stream) {
-    return stream.group(request.bytes(), request.offset(group), request.length(group));
+    return stream.group(request.buffer(group), request.offset(group), request.length(group));
   }
 
   /** The replacement of an argument for retries: $ becomes the current last ID. */
@@ -330,7 +330,7 @@ public final class StreamReadCommands {
           n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
           request.db().changedGroups(entry, "");
         }
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         if (served == 0) {
           throw full;
         }
@@ -408,7 +408,7 @@ public final class StreamReadCommands {
   private long claim(
       int i, StreamValue stream, ConsumerGroup from, int consumer, LongArrayList claims) {
     int end = 0;
-    for (; end < claims.size() && (end == 0 || hasRoomToLog()); end += CLAIM) {
+    for (; end < claims.size() && (end == 0 || reserveForLog()); end += CLAIM) {
       long ms = claims.getLong(end);
       long seq = claims.getLong(end + 1);
       boolean isThere = stream.cursor().find(ms, seq) && from.findPending(ms, seq);
@@ -420,7 +420,7 @@ public final class StreamReadCommands {
       claims.set(end + 3, times);
       try {
         from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.oneMore(times));
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         if (end == 0) {
           throw full;
         }
@@ -435,7 +435,7 @@ public final class StreamReadCommands {
   }
 
   /** Whether another delivery fits into the record, and the group's new position after it. */
-  private boolean hasRoomToLog() {
+  private boolean reserveForLog() {
     return request.worker().effects().tryReserve(2L * request.byteCount() + 256);
   }
 
@@ -507,7 +507,7 @@ public final class StreamReadCommands {
     // Replaying a claim creates the consumer, too.
     boolean isToBeNamed =
         (noAck || !isGiven)
-            && of.consumer(request.bytes(), request.offset(name), request.length(name)) == 0;
+            && of.consumer(request.buffer(name), request.offset(name), request.length(name)) == 0;
     int consumer = consumer(request, entry, of, name, request.now());
     if (isToBeNamed) {
       StreamEffects.consumer(request, keyAt(i), group, name);
@@ -517,12 +517,13 @@ public final class StreamReadCommands {
 
   /** The consumer with a name, created if necessary; updates when it was last seen. */
   static int consumer(Request request, Entry entry, ConsumerGroup of, int name, long at) {
-    int consumer = of.consumer(request.bytes(), request.offset(name), request.length(name));
+    int consumer = of.consumer(request.buffer(name), request.offset(name), request.length(name));
     if (consumer != 0) {
       of.setSeen(consumer, request.isReplaying() ? Math.max(at, of.seen(consumer)) : at);
       return consumer;
     }
-    consumer = of.createConsumer(request.bytes(), request.offset(name), request.length(name), at);
+    consumer =
+        of.createConsumer(request.buffer(name), request.offset(name), request.length(name), at);
     request.db().changedGroups(entry, "xgroup-createconsumer");
     return consumer;
   }
@@ -540,7 +541,7 @@ public final class StreamReadCommands {
       if (!noAck) {
         try {
           from.addPending(ms, seq, consumer, request.now(), 1);
-        } catch (StoreFullException full) {
+        } catch (NoMemoryException full) {
           if (n == 0) {
             throw full;
           }
@@ -553,7 +554,7 @@ public final class StreamReadCommands {
         StreamEffects.claim(request, keyAt(i), group, from, 0);
       }
       n++;
-    } while (n < most && hasRoomToLog() && cursor.next());
+    } while (n < most && reserveForLog() && cursor.next());
     if (n == 0) {
       return 0;
     }
@@ -590,7 +591,7 @@ public final class StreamReadCommands {
     if (!out.isResp3()) {
       out.array(2);
     }
-    out.bulk(request.bytes(), request.offset(keyAt(i)), request.length(keyAt(i)));
+    out.bulk(request.buffer(keyAt(i)), request.offset(keyAt(i)), request.length(keyAt(i)));
     id.ms = starts[3 * i];
     id.seq = starts[3 * i + 1];
     long n = starts[3 * i + 2];
@@ -651,7 +652,7 @@ public final class StreamReadCommands {
   /** Writes the consumer's pending entries, and counts a further delivery of each. */
   private void replyHistory(int i, StreamValue stream, ConsumerGroup from, long most) {
     int name = group + 1;
-    int consumer = from.consumer(request.bytes(), request.offset(name), request.length(name));
+    int consumer = from.consumer(request.buffer(name), request.offset(name), request.length(name));
     long n = 0;
     for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
         more && n < most;

@@ -59,7 +59,7 @@ public final class StreamReleaseCommand {
   private void run(RespWriter out) {
     Entry entry = request.writeKey(1);
     StreamValue stream = request.db().stream(entry);
-    ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
+    ConsumerGroup group = stream.group(request.buffer(2), request.offset(2), request.length(2));
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");
     }

@@ -11,7 +11,7 @@ import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -20,10 +20,10 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -204,7 +204,7 @@ public final class BitmapCommands {
       return offset + bits - 1;
     }
 
-    long read(byte[] a, int off, int len) {
+    long read(ByteBuffer a, int off, int len) {
       long value = BitField.get(a, off, len, offset, bits);
       return signed ? BitField.signed(value, bits) : value;
     }
@@ -259,13 +259,13 @@ public final class BitmapCommands {
 
   private static FieldOperation parseOperation(
       Request request, int i, Kind kind, Overflow overflow) {
-    int type = request.length(i + 1) == 0 ? 0 : request.bytes()[request.offset(i + 1)];
+    int type = request.length(i + 1) == 0 ? 0 : request.bytes(i + 1)[request.offset(i + 1)];
     boolean signed = type == 'i';
     int at = request.offset(i + 1) + 1;
     int length = request.length(i + 1) - 1;
     long bits =
-        (signed || type == 'u') && Bytes.isLong(request.bytes(), at, length)
-            ? Bytes.parseLong(request.bytes(), at, length)
+        (signed || type == 'u') && Bytes.isLong(request.bytes(i + 1), at, length)
+            ? Bytes.parseLong(request.bytes(i + 1), at, length)
             : 0;
     if (bits < 1 || bits > (signed ? 64 : 63)) {
       throw new CommandError(BAD_TYPE);
@@ -289,15 +289,15 @@ public final class BitmapCommands {
   private static long bitOffset(Request request, int i, int bits) {
     int at = request.offset(i);
     int length = request.length(i);
-    boolean counts = bits > 0 && length > 0 && request.bytes()[at] == '#';
+    boolean counts = bits > 0 && length > 0 && request.bytes(i)[at] == '#';
     if (counts) {
       at++;
       length--;
     }
-    if (!Bytes.isLong(request.bytes(), at, length)) {
+    if (!Bytes.isLong(request.bytes(i), at, length)) {
       return NONE;
     }
-    long offset = Bytes.parseLong(request.bytes(), at, length);
+    long offset = Bytes.parseLong(request.bytes(i), at, length);
     if (counts) {
       offset *= bits; // may overflow, as in Redis
     }
@@ -345,7 +345,7 @@ public final class BitmapCommands {
   /** Runs an operation and replies with its result; returns whether it counts as a change. */
   private static boolean perform(
       RespWriter out, Entry entry, FieldOperation operation, boolean grown) {
-    byte[] a = entry.bytes();
+    ByteBuffer a = entry.bytes();
     int at = entry.valueOffset();
     int bits = operation.bits;
     long old = operation.read(a, at, entry.valueLength());
@@ -380,7 +380,7 @@ public final class BitmapCommands {
     request.db().resizeQuietly(entry, Math.max(needed, length), Encoding.EDITED);
     if (grows) {
       int start = entry.valueOffset();
-      Arrays.fill(entry.bytes(), start + length, start + needed, (byte) 0);
+      Buffers.fill(entry.bytes(), start + length, start + needed, (byte) 0);
     }
     return grows;
   }
@@ -428,7 +428,7 @@ public final class BitmapCommands {
     if (longest > 0) {
       request.db().write(target);
       request.db().newString(target, longest, Encoding.EDITED, Partition.NEVER);
-      System.arraycopy(result, 0, target.bytes(), target.valueOffset(), longest);
+      Buffers.copy(result, 0, target.bytes(), target.valueOffset(), longest);
     } else if (request.db().peek(target)) {
       request.db().delete(target, "del");
     }
@@ -445,7 +445,7 @@ public final class BitmapCommands {
   }
 
   private static byte[] combine(Request request, Combination combination, int length) {
-    byte[] result = zeros(length);
+    byte[] result = zeros(request, length);
     switch (combination) {
       case AND -> combine(request, Bits.Operator.AND, result, 3);
       case OR -> combine(request, Bits.Operator.OR, result, 3);
@@ -464,11 +464,11 @@ public final class BitmapCommands {
         add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND, result, a, at, n));
       }
       case ONE -> {
-        byte[] again = zeros(length);
+        byte[] again = zeros(request, length);
         for (int i = 3; i < request.argc(); i++) {
           add(request, i, (a, at, n) -> Bits.countOnce(result, again, a, at, n));
         }
-        Bits.combine(Bits.Operator.AND_NOT, result, again, 0, length);
+        Bits.combine(Bits.Operator.AND_NOT, result, ByteBuffer.wrap(again), 0, length);
       }
     }
     return result;
@@ -476,7 +476,7 @@ public final class BitmapCommands {
 
   /** Combines sources, starting at an argument; the first one is copied to the result. */
   private static void combine(Request request, Bits.Operator operator, byte[] result, int from) {
-    add(request, from, (a, at, n) -> System.arraycopy(a, at, result, 0, n));
+    add(request, from, (a, at, n) -> Buffers.copy(a, at, result, 0, n));
     for (int i = from + 1; i < request.argc(); i++) {
       add(request, i, (a, at, n) -> Bits.combine(operator, result, a, at, n));
     }
@@ -487,17 +487,14 @@ public final class BitmapCommands {
     Entry entry = request.key(i);
     boolean found = request.db().peek(entry);
     to.visit(
-        found ? entry.bytes() : Bytes.EMPTY,
+        found ? entry.bytes() : Buffers.EMPTY,
         found ? entry.valueOffset() : 0,
         found ? entry.valueLength() : 0);
   }
 
-  private static byte[] zeros(int length) {
-    byte[] zeros = Heap.tryBytes(length);
-    if (zeros == null) {
-      throw new StoreFullException(length);
-    }
-    return zeros;
+  private static byte[] zeros(Request request, int length) {
+    request.reserve(length);
+    return Copies.make(length, () -> new byte[length]);
   }
 
   private static void bitpos(Request request, RespWriter out) {

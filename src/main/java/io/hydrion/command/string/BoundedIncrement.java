@@ -16,6 +16,7 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
 import java.util.List;
@@ -154,7 +155,7 @@ public final class BoundedIncrement {
   }
 
   private @Nullable LongDouble floatAt(int i) {
-    return LongDouble.parse(request.bytes(), request.offset(i), request.length(i));
+    return LongDouble.parse(request.bytes(i), request.offset(i), request.length(i));
   }
 
   private long leastInteger() {
@@ -181,10 +182,10 @@ public final class BoundedIncrement {
   private byte @Nullable [] addInteger(Entry entry) {
     long old = 0;
     if (entry.exists()) {
-      if (!Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+      if (!Buffers.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
         throw new CommandError(Errors.NOT_INTEGER);
       }
-      old = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+      old = Buffers.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     long increment = byInteger == 0 ? 1 : request.longAt(byInteger);
     long sum = old + increment;
@@ -260,7 +261,7 @@ public final class BoundedIncrement {
       return;
     }
     request.db().resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
-    System.arraycopy(sum, 0, entry.bytes(), entry.valueOffset(), sum.length);
+    Buffers.copy(sum, 0, entry.bytes(), entry.valueOffset(), sum.length);
     if (setsExpiry || persists && hasExpiry) {
       request.db().partition(entry).setExpiry(entry, deadline);
     }

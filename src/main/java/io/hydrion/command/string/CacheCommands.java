@@ -53,7 +53,7 @@ public final class CacheCommands {
     }
     Database.require(entry, ValueType.STRING);
     out.array(3);
-    out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    request.db().reply(entry, out);
     out.bulk(entry.contentType());
     out.integer(entry.hasExpiry() ? Math.max(0, entry.expireAt() - request.now()) : -1);
   }
@@ -71,12 +71,12 @@ public final class CacheCommands {
     // It is logged as a RESTORE, which a Redis replica or log reader understands too.
     RdbOutput payload =
         request.isLogged()
-            ? ContentTypes.payload(request.bytes(), request.offset(2), request.length(2), type)
+            ? ContentTypes.payload(request.bytes(2), request.offset(2), request.length(2), type)
             : null;
     Entry entry = request.writeKey(1);
     request
         .db()
-        .setTyped(entry, request.bytes(), request.offset(2), request.length(2), type, expireAt);
+        .setTyped(entry, request.buffer(2), request.offset(2), request.length(2), type, expireAt);
     if (payload != null) {
       Effects effect =
           request.effect(6).word("RESTORE").argument(request, 1).number(expires ? expireAt : 0);

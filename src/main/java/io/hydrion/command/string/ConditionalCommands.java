@@ -172,9 +172,7 @@ public final class ConditionalCommands {
           .db()
           .signalChange(entry, KeyspaceEvents.GENERIC, "expire"); // before "set", as in Redis
     }
-    request
-        .db()
-        .setString(entry, request.bytes(), request.offset(i + 1), request.length(i + 1), expireAt);
+    request.db().setString(entry, i + 1, expireAt);
     Effects effect =
         request
             .effect(expireAt == Partition.NEVER ? 3 : 5)

@@ -14,8 +14,8 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -104,7 +104,7 @@ public final class HyperLogLogCommands {
           add(
               request,
               entry,
-              HyperLogLog.hash(request.bytes(), request.offset(i), request.length(i)));
+              HyperLogLog.hash(request.buffer(i), request.offset(i), request.length(i)));
       if (added == INVALID) {
         throw new CommandError(CORRUPTED);
       }
@@ -121,7 +121,7 @@ public final class HyperLogLogCommands {
   private static int add(Request request, Entry entry, long hash) {
     int index = HyperLogLog.index(hash);
     int rank = HyperLogLog.rank(hash);
-    byte[] a = entry.bytes();
+    ByteBuffer a = entry.bytes();
     int off = entry.valueOffset();
     if (HyperLogLog.isDense(a, off)) {
       return HyperLogLog.denseRaise(a, off, index, rank) ? 1 : 0;
@@ -199,7 +199,7 @@ public final class HyperLogLogCommands {
     }
     requireHyperLogLog(entry);
     markEdited(request, entry);
-    byte[] a = entry.bytes();
+    ByteBuffer a = entry.bytes();
     int off = entry.valueOffset();
     long estimate = HyperLogLog.cached(a, off);
     if (estimate < 0) {
@@ -278,9 +278,9 @@ public final class HyperLogLogCommands {
       dense |= request.db().peek(entry) && HyperLogLog.isDense(entry.bytes(), entry.valueOffset());
     }
     Entry target = request.key(1);
-    byte[] sparse = emptySparse();
+    ByteBuffer sparse = emptySparse();
     if (request.db().write(target)) {
-      sparse = dense ? sparse : target.copyValue();
+      sparse = dense ? sparse : ByteBuffer.wrap(target.copyValue());
       markEdited(request, target);
     } else {
       request.db().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
@@ -292,15 +292,15 @@ public final class HyperLogLogCommands {
       putDense(request, target, registers);
     } else {
       request.db().resizeQuietly(target, raised.length, Encoding.EDITED);
-      System.arraycopy(raised, 0, target.bytes(), target.valueOffset(), raised.length);
+      Buffers.copy(raised, 0, target.bytes(), target.valueOffset(), raised.length);
     }
     HyperLogLog.invalidate(target.bytes(), target.valueOffset());
     request.db().changedValue(target);
     out.ok();
   }
 
-  private static byte[] emptySparse() {
-    byte[] a = new byte[HyperLogLog.EMPTY_LENGTH];
+  private static ByteBuffer emptySparse() {
+    ByteBuffer a = ByteBuffer.allocate(HyperLogLog.EMPTY_LENGTH);
     HyperLogLog.putEmpty(a, 0);
     return a;
   }
@@ -309,10 +309,10 @@ public final class HyperLogLogCommands {
    * A sparse HyperLogLog with its registers raised one by one; null when it has to become dense.
    * The order determines its runs, so it is that of Redis.
    */
-  private static byte @Nullable [] raise(byte[] sparse, byte[] registers, long bytesMax) {
+  private static byte @Nullable [] raise(ByteBuffer sparse, byte[] registers, long bytesMax) {
     int from = HyperLogLog.HEADER;
-    int end = sparse.length;
-    byte[] a = sparse;
+    int end = sparse.capacity();
+    ByteBuffer a = sparse;
     long place = SparseRegisters.START;
     for (int i = 0; i < HyperLogLog.REGISTERS; i++) {
       int rank = registers[i];
@@ -334,12 +334,12 @@ public final class HyperLogLogCommands {
       if (growth > 0 && end + growth > bytesMax) {
         return null;
       }
-      if (end + growth > a.length) {
-        a = Arrays.copyOf(a, 2 * (end + growth));
+      if (end + growth > a.capacity()) {
+        a = ByteBuffer.allocate(2 * (end + growth)).put(0, a, 0, end);
       }
       end = SparseRegisters.set(a, from, end, found, i, rank);
     }
-    return Arrays.copyOf(a, end);
+    return Buffers.copy(a, 0, end);
   }
 
   private static void pfselftest(Request request, RespWriter out) {
@@ -358,7 +358,7 @@ public final class HyperLogLogCommands {
 
   /** Checks that dense registers keep their values and do not affect each other. */
   private static @Nullable String testRegisters(RandomGenerator random) {
-    byte[] a = new byte[HyperLogLog.DENSE_LENGTH];
+    ByteBuffer a = ByteBuffer.allocate(HyperLogLog.DENSE_LENGTH);
     byte[] expected = new byte[HyperLogLog.REGISTERS];
     for (int cycle = 0; cycle < TEST_CYCLES; cycle++) {
       for (int i = 0; i < expected.length; i++) {
@@ -385,21 +385,22 @@ public final class HyperLogLogCommands {
 
   /** Checks that estimates are accurate. */
   private static @Nullable String testEstimates(Request request) {
-    byte[] a = new byte[HyperLogLog.DENSE_LENGTH];
+    ByteBuffer a = ByteBuffer.allocate(HyperLogLog.DENSE_LENGTH);
     byte[] registers = new byte[HyperLogLog.REGISTERS];
-    byte[] element = new byte[8];
+    ByteBuffer element = ByteBuffer.allocate(8);
     long seed = request.random().nextLong();
     int checkpoint = 1;
     for (int n = 1; n <= TEST_ELEMENTS; n++) {
-      Bytes.putLong(element, 0, n ^ seed);
+      Buffers.putLong(element, 0, n ^ seed);
       long hash = HyperLogLog.hash(element, 0, 8);
       int index = HyperLogLog.index(hash);
       HyperLogLog.denseRaise(a, 0, index, HyperLogLog.rank(hash));
       registers[index] = (byte) Math.max(registers[index], HyperLogLog.rank(hash));
       if (n == checkpoint) {
-        long estimate = HyperLogLog.estimate(a, 0, a.length);
+        long estimate = HyperLogLog.estimate(a, 0, a.capacity());
         byte[] sparse = raise(emptySparse(), registers, Long.MAX_VALUE);
-        if (sparse != null && HyperLogLog.estimate(sparse, 0, sparse.length) != estimate) {
+        if (sparse != null
+            && HyperLogLog.estimate(ByteBuffer.wrap(sparse), 0, sparse.length) != estimate) {
           return "dense/sparse disagree";
         }
         long error = Math.abs(estimate - n);

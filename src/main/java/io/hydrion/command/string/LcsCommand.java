@@ -8,6 +8,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 
 /** LCS: the longest common subsequence of two strings. */
@@ -85,7 +86,7 @@ final class LcsCommand {
     for (int i = 0; i < runs.size(); i += 3) {
       int n = runs.getInt(i + 2);
       at -= n;
-      System.arraycopy(a.bytes(), a.valueOffset() + runs.getInt(i), text, at, n);
+      Buffers.copy(a.bytes(), a.valueOffset() + runs.getInt(i), text, at, n);
     }
     out.bulk(text);
   }

@@ -19,9 +19,9 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
-import java.util.Arrays;
 import java.util.List;
 
 /** Strings. */
@@ -192,7 +192,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     int more = request.length(2);
     if (!request.db().write(entry)) {
-      request.db().setString(entry, request.bytes(), request.offset(2), more, Partition.NEVER);
+      request.db().setString(entry, 2, Partition.NEVER);
       out.integer(more);
       return;
     }
@@ -202,8 +202,8 @@ public final class StringCommands {
       throw new CommandError(Errors.STRING_TOO_LONG);
     }
     request.db().resizeString(entry, length + more, Encoding.EDITED);
-    System.arraycopy(
-        request.bytes(), request.offset(2), entry.bytes(), entry.valueOffset() + length, more);
+    Buffers.copy(
+        request.bytes(2), request.offset(2), entry.bytes(), entry.valueOffset() + length, more);
     out.integer(length + more);
   }
 
@@ -223,10 +223,10 @@ public final class StringCommands {
     if (request.db().write(entry)) {
       Database.require(entry, ValueType.STRING);
       if (!entry.isInteger()
-          && !Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+          && !Buffers.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
         throw new CommandError(Errors.NOT_INTEGER);
       }
-      value = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+      value = Buffers.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     long sum = value + increment;
     if (((value ^ sum) & (increment ^ sum)) < 0) {
@@ -243,7 +243,7 @@ public final class StringCommands {
     } else if (!entry.isString()) {
       throw new CommandError(Errors.WRONG_TYPE);
     } else {
-      out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+      request.db().reply(entry, out);
     }
   }
 
@@ -272,7 +272,7 @@ public final class StringCommands {
     if (ExpireOptions.hasTime(options)) {
       deadline = ExpireOptions.deadline(request, options);
     }
-    out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    request.db().reply(entry, out);
     if (ExpireOptions.isAbsolute(options) && request.isPast(deadline)) {
       request.db().delete(entry, "del");
       request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
@@ -304,7 +304,7 @@ public final class StringCommands {
     if (isBackwards || start > end) {
       out.bulk(Bytes.EMPTY);
     } else {
-      out.bulk(entry.bytes(), entry.valueOffset() + (int) start, (int) (end - start) + 1);
+      request.db().reply(entry, (int) start, (int) (end - start) + 1, out);
     }
   }
 
@@ -312,9 +312,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     out.failOnOverflow();
     replyValue(request, out, entry);
-    request
-        .db()
-        .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+    request.db().setString(entry, 2, Partition.NEVER);
     request.effect(3).word("SET").arguments(request, 1, 3);
   }
 
@@ -333,7 +331,7 @@ public final class StringCommands {
       Database.require(entry, ValueType.STRING);
       value = LongDouble.parse(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
-    LongDouble increment = LongDouble.parse(request.bytes(), request.offset(2), request.length(2));
+    LongDouble increment = LongDouble.parse(request.bytes(2), request.offset(2), request.length(2));
     if (value == null || increment == null) {
       throw new CommandError(Errors.NOT_FLOAT);
     }
@@ -343,7 +341,7 @@ public final class StringCommands {
     }
     byte[] text = Bytes.of(sum.toFixed());
     request.db().resizeString(entry, text.length, Encoding.RAW);
-    System.arraycopy(text, 0, entry.bytes(), entry.valueOffset(), text.length);
+    Buffers.copy(text, 0, entry.bytes(), entry.valueOffset(), text.length);
     request.effect(4).word("SET").argument(request, 1).bytes(text).word("KEEPTTL");
     out.bulk(text);
   }
@@ -353,7 +351,7 @@ public final class StringCommands {
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().read(entry) && entry.isString()) {
-        out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+        request.db().reply(entry, out);
       } else {
         out.nil();
       }
@@ -373,14 +371,7 @@ public final class StringCommands {
     MemoryCheck.forArguments(request);
     for (int i = 1; i < request.argc(); i += 2) {
       Entry entry = request.writeKey(i);
-      request
-          .db()
-          .setString(
-              entry,
-              request.bytes(),
-              request.offset(i + 1),
-              request.length(i + 1),
-              Partition.NEVER);
+      request.db().setString(entry, i + 1, Partition.NEVER);
     }
   }
 
@@ -401,9 +392,7 @@ public final class StringCommands {
   private static void set(Request request, RespWriter out) {
     if (request.argc() == 3) {
       Entry entry = request.writeKey(1);
-      request
-          .db()
-          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+      request.db().setString(entry, 2, Partition.NEVER);
       out.ok();
     } else {
       setWithOptions(request, out);
@@ -437,10 +426,7 @@ public final class StringCommands {
       return;
     }
     if ((options & ExpireOptions.KEEP) != 0 && found) {
-      request
-          .db()
-          .setString(
-              entry, request.bytes(), request.offset(2), request.length(2), entry.expireAt());
+      request.db().setString(entry, 2, entry.expireAt());
     } else {
       put(request, entry, 2, deadline);
     }
@@ -503,10 +489,7 @@ public final class StringCommands {
 
   /** Sets a key to an argument, with or without an expiry. */
   private static void put(Request request, Entry entry, int argument, long deadline) {
-    request
-        .db()
-        .setString(
-            entry, request.bytes(), request.offset(argument), request.length(argument), deadline);
+    request.db().setString(entry, argument, deadline);
     if (deadline != Partition.NEVER) {
       request.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
       Effects effect =
@@ -527,9 +510,7 @@ public final class StringCommands {
     if (request.db().write(entry)) {
       out.integer(0);
     } else {
-      request
-          .db()
-          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+      request.db().setString(entry, 2, Partition.NEVER);
       out.integer(1);
     }
   }
@@ -556,9 +537,9 @@ public final class StringCommands {
     request.db().resizeString(entry, longer, Encoding.EDITED);
     int start = entry.valueOffset();
     if (at > length) {
-      Arrays.fill(entry.bytes(), start + length, start + at, (byte) 0);
+      Buffers.fill(entry.bytes(), start + length, start + at, (byte) 0);
     }
-    System.arraycopy(request.bytes(), request.offset(3), entry.bytes(), start + at, n);
+    Buffers.copy(request.bytes(3), request.offset(3), entry.bytes(), start + at, n);
     out.integer(longer);
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.util.List;
 
@@ -85,10 +86,10 @@ public final class ThrottleCommand {
     Database.require(entry, ValueType.STRING);
     if (!entry.exists()) {
       return 0;
-    } else if (!Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+    } else if (!Buffers.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
       throw new CommandError(Errors.NOT_INTEGER);
     }
-    return Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    return Buffers.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
   }
 
   private static void store(Request request, Entry entry, long fullAtNs) {

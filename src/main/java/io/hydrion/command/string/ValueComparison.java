@@ -1,10 +1,12 @@
 package io.hydrion.command.string;
 
+import com.dynatrace.hash4j.hashing.ByteAccess;
 import com.dynatrace.hash4j.hashing.Hasher64;
 import com.dynatrace.hash4j.hashing.Hashing;
 import io.hydrion.execution.Request;
 import io.hydrion.store.Entry;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
@@ -53,17 +55,36 @@ final class ValueComparison {
 
   static boolean isEqual(Request request, int i, Entry entry) {
     return request.length(i) == entry.valueLength()
-        && Bytes.equal(
-            request.bytes(),
+        && Buffers.equal(
+            request.buffer(i),
             request.offset(i),
             entry.bytes(),
             entry.valueOffset(),
             request.length(i));
   }
 
+  private static final ByteAccess<ByteBuffer> ACCESS =
+      new ByteAccess<>() {
+        @Override
+        public byte getByte(ByteBuffer a, long at) {
+          return a.get((int) at);
+        }
+
+        @Override
+        public int getInt(ByteBuffer a, long at) {
+          return Buffers.getInt(a, (int) at);
+        }
+
+        @Override
+        public long getLong(ByteBuffer a, long at) {
+          return Buffers.getLong(a, (int) at);
+        }
+      };
+
   /** The XXH3 hash of a string (64 bits, seed 0) as 16 lower-case hexadecimal digits. */
   static String digest(Entry entry) {
-    long hash = XXH3.hashBytesToLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    long hash =
+        XXH3.hashBytesToLong(entry.bytes(), entry.valueOffset(), entry.valueLength(), ACCESS);
     return HexFormat.of().toHexDigits(hash);
   }
 }

@@ -130,7 +130,7 @@ final class ScoreRange {
   }
 
   private int firstByte(int i) {
-    return request.length(i) == 0 ? 0 : request.bytes()[request.offset(i)];
+    return request.length(i) == 0 ? 0 : request.bytes(i)[request.offset(i)];
   }
 
   private boolean isOpen(int i) {
@@ -140,14 +140,14 @@ final class ScoreRange {
   private double score(int i, boolean isOpen) {
     int skipped = isOpen ? 1 : 0;
     return DoubleText.parseBound(
-        request.bytes(), request.offset(i) + skipped, request.length(i) - skipped);
+        request.bytes(i), request.offset(i) + skipped, request.length(i) - skipped);
   }
 
   /** Whether an argument is a valid bound for a range of members. */
   private boolean isMember(int i) {
     return switch (firstByte(i)) {
       case '(', '[' -> true;
-      case '+', '-' -> request.length(i) == 1 || request.bytes()[request.offset(i) + 1] == 0;
+      case '+', '-' -> request.length(i) == 1 || request.bytes(i)[request.offset(i) + 1] == 0;
       default -> false;
     };
   }
@@ -177,7 +177,7 @@ final class ScoreRange {
       case '+' -> set.size();
       default ->
           set.countBelow(
-              request.bytes(), request.offset(i) + 1, request.length(i) - 1, includesBound);
+              request.buffer(i), request.offset(i) + 1, request.length(i) - 1, includesBound);
     };
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.command.zset;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.store.zset.SortedSetValue.MemberVisitor;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** An operand of a set operation: a sorted set, or a plain set whose members all have score 1. */
@@ -30,7 +31,7 @@ final class ScoredOperand {
         : sorted != null && other.sorted != null && sorted.isSameAs(other.sorted);
   }
 
-  boolean find(byte[] a, int off, int len) {
+  boolean find(ByteBuffer a, int off, int len) {
     return plain != null ? plain.contains(a, off, len) : sorted != null && sorted.find(a, off, len);
   }
 

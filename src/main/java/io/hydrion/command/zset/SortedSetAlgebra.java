@@ -3,7 +3,6 @@ package io.hydrion.command.zset;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -209,7 +208,7 @@ public final class SortedSetAlgebra {
   }
 
   private void find(int keys) {
-    MemoryCheck.forBytes((long) keys * BYTES_A_SET);
+    request.reserve((long) keys * BYTES_A_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
       Entry entry = request.key(i, new Entry());
       boolean isThere = request.db().read(entry);
@@ -256,7 +255,8 @@ public final class SortedSetAlgebra {
   private void readWeights(int from) {
     for (int k = 0; k < operands.size(); k++) {
       double weight =
-          DoubleText.parse(request.bytes(), request.offset(from + k), request.length(from + k));
+          DoubleText.parse(
+              request.bytes(from + k), request.offset(from + k), request.length(from + k));
       if (Double.isNaN(weight)) {
         throw new CommandError("ERR weight value is not a float");
       }
@@ -277,7 +277,7 @@ public final class SortedSetAlgebra {
 
   /** The members of the result, in order. */
   private ScoredList result() {
-    ScoredList result = new ScoredList(request.keyspace().seed());
+    ScoredList result = new ScoredList(request.keyspace().seed(), request::reserve);
     switch (operation) {
       case INTERSECTION -> {
         operands.sort(SMALLEST_FIRST);

@@ -3,13 +3,13 @@ package io.hydrion.command.zset;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.BulkList;
 import io.hydrion.command.ElementScan;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -18,6 +18,7 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.text.DoubleText;
 import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -155,7 +156,7 @@ public final class SortedSetCommands {
     }
     double score = Double.NaN;
     for (int i = first; i < request.argc(); i += 2) {
-      score = DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
+      score = DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
       if (Double.isNaN(score)) {
         throw new CommandError(Errors.NOT_FLOAT);
       }
@@ -174,7 +175,7 @@ public final class SortedSetCommands {
 
   private static int flag(Request request, int i) {
     if (request.length(i) != 2 && request.length(i) != 4
-        || request.bytes()[request.offset(i)] < 'A') {
+        || request.bytes(i)[request.offset(i)] < 'A') {
       return 0;
     }
     return request.is(i, "nx")
@@ -211,7 +212,6 @@ public final class SortedSetCommands {
       Request request, Entry entry, int flags, int first, double lastScore, SortedSetValue set) {
     MemoryCheck.forArguments(request);
     boolean isNew = !entry.exists();
-    byte[] a = request.bytes();
     long added = 0;
     long updated = 0;
     try {
@@ -219,7 +219,8 @@ public final class SortedSetCommands {
         double score =
             i + 2 == request.argc()
                 ? lastScore
-                : DoubleText.parse(a, request.offset(i), request.length(i));
+                : DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
+        ByteBuffer a = request.buffer(i + 1);
         int off = request.offset(i + 1);
         int len = request.length(i + 1);
         if (!set.find(a, off, len)) {
@@ -264,7 +265,7 @@ public final class SortedSetCommands {
       SortedSetValue set,
       RespWriter out) {
     MemoryCheck.forArguments(request);
-    byte[] a = request.bytes();
+    ByteBuffer a = request.buffer(member);
     int off = request.offset(member);
     int len = request.length(member);
     boolean isNew = set.isEmpty();
@@ -315,7 +316,7 @@ public final class SortedSetCommands {
   }
 
   private static void replyScore(Request request, int member, SortedSetValue set, RespWriter out) {
-    if (set.find(request.bytes(), request.offset(member), request.length(member))) {
+    if (set.find(request.buffer(member), request.offset(member), request.length(member))) {
       out.real(set.score());
     } else {
       out.nil();
@@ -378,7 +379,7 @@ public final class SortedSetCommands {
   private static void drawEach(
       Request request, SortedSetValue set, long count, boolean withScores, RespWriter out) {
     if (RandomSelection.isTooMany(request, withScores ? 2 * count : count)) {
-      throw new CommandError(BulkList.TOO_LARGE);
+      throw new CommandError(NoMemoryException.WORK_ERROR);
     }
     replyHead(count, withScores, out);
     for (long i = 0; i < count && !request.session().isCutOff(); i++) {
@@ -394,7 +395,7 @@ public final class SortedSetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      MemoryCheck.forBytes(wanted * DRAWN_BYTES);
+      request.reserve(wanted * DRAWN_BYTES);
       replyHead(wanted, withScores, out);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {
@@ -424,7 +425,7 @@ public final class SortedSetCommands {
       throw new CommandError(Errors.SYNTAX);
     }
     SortedSetValue set = request.db().sortedSet(request.readKey(1));
-    if (!set.find(request.bytes(), request.offset(2), request.length(2))) {
+    if (!set.find(request.buffer(2), request.offset(2), request.length(2))) {
       if (withScore) {
         out.nilArray();
       } else {
@@ -447,7 +448,7 @@ public final class SortedSetCommands {
     SortedSetValue set = request.db().sortedSet(entry);
     long removed = 0;
     for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
-      removed += set.remove(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
+      removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
     }
     if (removed > 0) {
       request.db().changedElements(entry, set, "zrem", removed);

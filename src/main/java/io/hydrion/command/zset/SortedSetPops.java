@@ -149,7 +149,7 @@ public final class SortedSetPops {
       SortedSetValue set = find(request, entry);
       if (!set.isEmpty()) {
         out.array(3);
-        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        out.bulk(request.buffer(i), request.offset(i), request.length(i));
         take(request, entry, set, isMax, 1, false, out);
         request.effect(2).word(isMax ? "ZPOPMAX" : "ZPOPMIN").argument(request, i);
         return;
@@ -174,7 +174,7 @@ public final class SortedSetPops {
       if (!set.isEmpty()) {
         long count = Math.min(options.count, set.size());
         out.array(2);
-        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        out.bulk(request.buffer(i), request.offset(i), request.length(i));
         out.array(count);
         take(request, entry, set, options.isMax, count, true, out);
         request

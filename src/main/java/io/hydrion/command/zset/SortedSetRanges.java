@@ -13,6 +13,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.ScoredSource;
 import io.hydrion.store.zset.SortedSetValue;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -208,7 +209,7 @@ public final class SortedSetRanges {
     }
 
     @Override
-    public byte[] bytes() {
+    public ByteBuffer bytes() {
       return set.bytes();
     }
 

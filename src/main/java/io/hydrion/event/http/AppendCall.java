@@ -140,7 +140,7 @@ final class AppendCall {
         call.write(Proto.AppendResults.newBuilder().addAllResults(results).build().toByteArray())
             .onComplete(any -> sent(held));
       }
-      call.exchange.endTurn();
+      call.exchange.endAdmission();
     }
     if (hasEnded && pending.isEmpty()) {
       call.end();

@@ -3,7 +3,7 @@ package io.hydrion.event.http;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.event.proto.EventMessages;
-import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.server.http.BodySink;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.OutputBuffer;
@@ -87,7 +87,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
   @Override
   public HttpServerRequest pause() {
     isPaused = true;
-    exchange.endTurn(); // the client has not stalled; it asks again with its next bytes
+    exchange.endAdmission(); // the client has not stalled; it asks again with its next bytes
     return isEnded() ? this : super.pause();
   }
 
@@ -130,7 +130,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
       throw e;
     }
     if (isPaused) {
-      exchange.endTurn(); // the rest of the chunk may have asked for another
+      exchange.endAdmission(); // the rest of the chunk may have asked for another
     }
   }
 
@@ -139,14 +139,14 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
     int needed = message.length() + count;
     int before = message.array().length;
     // A prefix alone gets no turn.
-    int expected = needed < LargeRequests.MEDIUM_BYTES / 2 ? needed : declared;
-    boolean isAdmitted = exchange.isAdmitted(passedBytes + before, passedBytes + expected);
+    int expected = needed < WorkMemory.LARGE_BYTES / 4 ? needed : declared;
+    boolean isAdmitted = exchange.isAdmitted(passedBytes + expected);
     if (needed > before) {
       long capacity =
           isAdmitted
               ? OutputBuffer.capacityTowards(declared, needed)
               : Math.min(declared, needed + before / 8);
-      exchange.requireBuffer(capacity);
+      exchange.allocated(capacity - before);
       if (!isOver()) {
         message.resize(capacity);
         exchange.holdWithRequest(message.array().length - before);

@@ -39,9 +39,6 @@ final class GrpcCall {
     void take(ByteString message) throws IOException;
   }
 
-  /** A message is copied for the store and its file, and before that if it is compressed. */
-  private static final int COPIES = 2;
-
   /** Vert.x keeps the last message for as long as its call is open, where nothing counts it. */
   private static final VarHandle LAST_MESSAGE = lastMessage();
 
@@ -187,7 +184,8 @@ final class GrpcCall {
       }
       length = stated;
       exchange.holdInput(length);
-      exchange.requireRoom((COPIES + (isCompressed ? 1 : 0)) * length);
+      exchange.reserve(length).close(); // the store counts its own copy once it has one
+
       ByteString bytes =
           UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
       receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);

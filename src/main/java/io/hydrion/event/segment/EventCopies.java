@@ -9,8 +9,6 @@ import java.util.Arrays;
 
 /** Copies of events, which may be too large for what is left of the heap (decision 161). */
 public final class EventCopies {
-  /** The heap's margin covers these. */
-  private static final int UNCHECKED_MAX = 1 << 20;
 
   private EventCopies() {}
 
@@ -20,12 +18,9 @@ public final class EventCopies {
    * @throws AppendException when the heap has no room for it
    */
   public static byte[] of(byte[] a, int off, int len) {
-    byte[] copy =
-        len <= UNCHECKED_MAX
-            ? Arrays.copyOfRange(a, off, off + len)
-            : Heap.tryAllocate(len, true, () -> Arrays.copyOfRange(a, off, off + len));
+    byte[] copy = Heap.tryAllocate(len, () -> Arrays.copyOfRange(a, off, off + len));
     if (copy == null) {
-      throw noRoom();
+      throw noMemory();
     }
     return copy;
   }
@@ -34,7 +29,7 @@ public final class EventCopies {
   public static byte[] pooled(byte[] a, int count, int length) {
     byte[] copy = BufferPool.tryTake(length);
     if (copy == null) {
-      throw noRoom();
+      throw noMemory();
     }
     System.arraycopy(a, 0, copy, 0, count);
     return copy;
@@ -54,8 +49,8 @@ public final class EventCopies {
     }
   }
 
-  public static AppendException noRoom() {
+  public static AppendException noMemory() {
     return new AppendException(
-        AppendException.Reason.BUSY, "no memory for events of this size", -1);
+        AppendException.Reason.BUSY, "work-memory has no room for events of this size", -1);
   }
 }

@@ -4,7 +4,6 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
@@ -22,7 +21,6 @@ import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
@@ -214,7 +212,7 @@ public final class EventCommands {
   /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
   private <T> void await(
       Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
-    MemoryCheck.forWaiting(request);
+    request.reserveToWait();
     CompletableFuture<T> done = new CompletableFuture<>();
     request.await(
         () -> {
@@ -298,7 +296,7 @@ public final class EventCommands {
 
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
-    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
+    request.reserve(request.byteCount());
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     List<NewEvent> all = options.endEvent(request);
     reply(
@@ -377,7 +375,7 @@ public final class EventCommands {
 
   private void restore(Request request, RespWriter out) {
     requireAllKeys(request, true);
-    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
+    request.reserve(request.byteCount());
     byte[] records = request.copy(1);
     reply(
         request,
@@ -453,7 +451,7 @@ public final class EventCommands {
   private void saveSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     long version = request.integer(3);
-    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
+    request.reserve(request.byteCount());
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());

@@ -92,7 +92,7 @@ public final class EventService implements AutoCloseable {
     this.settings = settings;
     this.clock = clock;
     this.readMemory = readMemory;
-    recentBytesMax = () -> budget.transientMax() / 2; // one part fills while another is written
+    recentBytesMax = () -> budget.smallShare() / 2; // one part fills while another is written
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);

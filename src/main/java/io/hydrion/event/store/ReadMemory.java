@@ -5,15 +5,17 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.segment.EventCopies;
 import io.hydrion.event.segment.ReadLimitException;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.Reservation;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.util.FairQueue;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Bounds the memory of events between the disk and a client's output: a read reserves its memory
@@ -29,16 +31,10 @@ public final class ReadMemory {
    */
 
   /** For callers that answer for their own memory. */
-  static final ReadMemory UNLIMITED = new ReadMemory(0, bytes -> true);
+  static final ReadMemory UNLIMITED = new ReadMemory(0, null);
 
   /** The first limit of a read, in bytes of records. */
   static final int SMALL_BYTES = 128 * 1024;
-
-  /** An event is in memory as it was read, as it is encoded, and as it is sent. */
-  private static final int COPIES = 3;
-
-  /** Each queue admits this fraction (one nth) of the heap, or one read that is larger. */
-  private static final int SHARE = 32;
 
   /** How often a waiting read looks whether its client is still there. */
   private static final long LOOK_MILLIS = 250;
@@ -127,19 +123,20 @@ public final class ReadMemory {
   private final int queueBytes;
   private final Queues local;
   private final Queues forwarded;
-  private final LongPredicate makeRoom;
 
-  /** What large reads have reserved. */
-  private final AtomicLong large = new AtomicLong();
+  /** For what large reads hold. */
+  private final @Nullable Reservation large;
 
-  /**
-   * @param makeRoom makes room for so many bytes on the heap; false when there is none
-   */
-  public ReadMemory(long heapBytes, LongPredicate makeRoom) {
-    queueBytes = Math.clamp(heapBytes / SHARE, 0, Integer.MAX_VALUE);
+  /** Each queue admits an eighth of work-memory, or one read that is larger. */
+  public ReadMemory(WorkMemory work) {
+    this(work.limit() / 8, work.reservation(MemoryBudget.Part.WAITING));
+  }
+
+  ReadMemory(long bytesPerQueue, @Nullable Reservation large) {
+    queueBytes = Math.clamp(bytesPerQueue, 0, Integer.MAX_VALUE);
     local = new Queues(queueBytes);
     forwarded = new Queues(queueBytes);
-    this.makeRoom = makeRoom;
+    this.large = large;
   }
 
   /**
@@ -164,21 +161,24 @@ public final class ReadMemory {
       throws IOException {
     boolean isLarge = limit > SMALL_BYTES;
     Permits queue = isLarge ? queues.large : queues.small;
-    int permits = (int) Math.min(COPIES * limit, queueBytes);
-    long largeBytes = isLarge ? COPIES * limit : 0;
+    int permits = (int) Math.min(3 * limit /* as read, as encoded and as sent */, queueBytes);
+    // What is sent counts as the client's memory.
+    long largeBytes = isLarge ? 2 * limit : 0;
     if (!queue.acquire(reader, limit, permits)) {
       throw new AppendException(Reason.CLOSED, "the client has gone", -1);
     }
-    long reserved = large.addAndGet(largeBytes);
+    if (large != null && !large.tryGrow(largeBytes)) {
+      queue.release(permits);
+      throw EventCopies.noMemory();
+    }
     Runnable release =
         () -> {
-          large.addAndGet(-largeBytes);
+          if (large != null) {
+            large.add(-largeBytes);
+          }
           queue.release(permits);
         };
     try {
-      if (isLarge && !makeRoom.test(reserved)) {
-        throw EventCopies.noRoom();
-      }
       return new Held<>(read.run(limit), release);
     } catch (IOException | RuntimeException | Error e) {
       release.run();

@@ -13,11 +13,9 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
-import io.hydrion.execution.eviction.LargeRequests;
-import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespDecoder;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.time.LogThrottle;
@@ -36,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * check.
  */
 final class CommandPreconditions {
-  /** A command that is split among nodes is written to arrays that grow, and then copied. */
-  private static final int FORWARDED_COPIES = 3;
+  /** Keys are evicted in advance for a larger write. */
+  static final int LARGE_BYTES = 1 << 20;
 
   private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);
   private static final int QUOTED_MAX = 128;
@@ -54,7 +52,6 @@ final class CommandPreconditions {
   private final Transactions transactions;
   private final Pause pause;
   private final Eviction eviction;
-  private final Reclaimer reclaimer;
   private final CommandExecutor executor;
   private final Throttle throttle;
   private final LogThrottle attackWarnings;
@@ -65,10 +62,9 @@ final class CommandPreconditions {
       Transactions transactions,
       Pause pause,
       Eviction eviction,
-      Reclaimer reclaimer,
       Throttle throttle) {
     this.throttle = throttle;
-    this.reclaimer = reclaimer;
+
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
@@ -86,6 +82,9 @@ final class CommandPreconditions {
    */
   @Nullable CommandSpec pass(
       Session session, Worker worker, Request request, @Nullable CommandSpec row) {
+    if (session.decoder().hasDropped()) {
+      return reject(session, worker, null, NoMemoryException.WORK_ERROR);
+    }
     if (request.is(0, "post") || request.is(0, "host:")) {
       if (attackWarnings.admits()) {
         LOG.warn(
@@ -97,9 +96,7 @@ final class CommandPreconditions {
       session.cutOff();
       return null;
     }
-    if (row == null && request.is(0, RespDecoder.DROPPED)) {
-      return reject(session, worker, null, Errors.OUT_OF_MEMORY);
-    }
+
     CommandSpec command = row == null ? null : request.resolve(row);
     if (command == null || !command.accepts(request.argc())) {
       return reject(session, worker, command, misuse(request, row, command));
@@ -130,7 +127,7 @@ final class CommandPreconditions {
       return null;
     }
     int restrictions = serverFlags.restrictions();
-    if (!makeRoom(session, worker, request)) {
+    if (!evictFor(session, worker, request)) {
       if (postpones(session, request)) { // nothing is evicted during a pause
         return null;
       } else if (serverFlags.restrictions() != restrictions) {
@@ -194,66 +191,48 @@ final class CommandPreconditions {
     return waits;
   }
 
-  /** Makes room for what a command may store, in the budget and on the heap. */
-  private boolean makeRoom(Session session, Worker worker, Request request) {
-    if (request.hasFlag(CommandFlags.NO_MULTI)
-        && request.byteCount() > Reclaimer.LARGE_BYTES
-        && !makeRoomOnHeap(worker, request, copiesAtOnce(request) * request.byteCount())) {
-      return false;
-    }
+  /** Evicts keys for what a command may store; false if it has to be refused. */
+  private boolean evictFor(Session session, Worker worker, Request request) {
     if ((request.flags() & MAY_GROW) == 0) {
       return true;
-    }
-    if (request.byteCount() > Reclaimer.LARGE_BYTES
-        && request.command().has(CommandFlags.DENYOOM)
-        && IntStream.range(1, request.argc())
-            .anyMatch(i -> request.db().wouldEmptyTheCache(request.length(i)))) {
-      return false;
     }
     long bytes =
         request.byteCount()
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
-    return (makeRoomInStores(session, worker, request, bytes)
-            || !request.hasFlag(CommandFlags.DENYOOM))
-        && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, request, bytes));
-  }
-
-  /** TABLE.LOAD asks for more once it knows that its rows can fit. */
-  private static long copiesAtOnce(Request request) {
-    return request.command().name().equals("table.load") ? 1 : Reclaimer.EVENT_COPIES;
+    if (bytes > LARGE_BYTES && request.hasFlag(CommandFlags.DENYOOM)) {
+      if (IntStream.range(1, request.argc())
+          .anyMatch(i -> request.db().wouldEmptyTheCache(request.length(i)))) {
+        return false;
+      }
+      // Data may exceed maxmemory by one command, as in Redis, but not what the machine has.
+      long excess = context.budget().data() + bytes - context.budget().capacity();
+      if (excess > 0 && bytes < context.budget().limit()) {
+        boolean unused = eviction.evictBytes(worker, excess);
+      }
+    }
+    return evictInStores(session, worker, request, bytes) || !request.hasFlag(CommandFlags.DENYOOM);
   }
 
   /** EXEC is refused as a whole if any store that its commands write to is full. */
-  private boolean makeRoomInStores(Session session, Worker worker, Request request, long bytes) {
+  private boolean evictInStores(Session session, Worker worker, Request request, long bytes) {
     Transaction transaction = session.transaction();
     if (transaction == null || !request.command().has(CommandFlags.LOCKS_QUEUED)) {
-      return eviction.makeRoom(worker, session.nextDatabase(), bytes);
+      return eviction.evictToLimit(worker, session.nextDatabase(), bytes);
     }
     long rest = bytes;
     for (Map.Entry<Integer, Long> writes : transaction.bytesElsewhere().entrySet()) {
       rest -= writes.getValue();
-      if (!eviction.makeRoom(worker, writes.getKey(), writes.getValue())) {
+      if (!eviction.evictToLimit(worker, writes.getKey(), writes.getValue())) {
         return false;
       }
     }
-    return eviction.makeRoom(worker, session.database(), Math.max(0, rest));
-  }
-
-  /**
-   * Makes room for what a command allocates. One that runs alone may wait with that, so that the
-   * memory of many clients adds up: it evicts nothing for the others.
-   */
-  boolean makeRoomOnHeap(Worker worker, Request request, long bytes) {
-    if (!request.hasFlag(CommandFlags.NO_MULTI)) {
-      return reclaimer.makeRoomOnHeap(worker, request, bytes);
-    }
-    return reclaimer.makeRoomForRequest(worker, request, bytes, 0);
+    return eviction.evictToLimit(worker, session.database(), Math.max(0, rest));
   }
 
   private @Nullable CommandSpec queue(
       Session session, Worker worker, Request request, Transaction transaction) {
     if (!transactions.add(session, transaction, request)) {
-      return reject(session, worker, request.command(), Errors.OUT_OF_MEMORY);
+      return reject(session, worker, request.command(), NoMemoryException.WORK_ERROR);
     }
     worker.out().raw(QUEUED);
     return null;
@@ -262,10 +241,7 @@ final class CommandPreconditions {
   /** Replies what the interceptor says, unless another server runs the command. */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
-    long bytes = request.byteCount() + session.queuedBytes();
-    if (bytes > LargeRequests.LARGE_BYTES && executor.mayForward(request, error)) {
-      boolean unused = reclaimer.makeRoomOnHeap(worker, FORWARDED_COPIES * bytes);
-    }
+
     if (executor.forward(request, error)) {
       return;
     }

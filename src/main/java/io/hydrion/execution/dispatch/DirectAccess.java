@@ -13,6 +13,8 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.InternalSession;
@@ -21,7 +23,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
@@ -188,11 +190,11 @@ public final class DirectAccess {
         pending.add(0, 0, offset, isChange, needsAll);
       }
       if (!worker.changes().isEmpty()) {
-        changes = new PostCommandTasks();
+        changes = new PostCommandTasks(context.budget().work());
         changes.takeOver(worker.changes());
       }
     } finally {
-      if (caller.entry.valueLength() > Reclaimer.LARGE_BYTES) {
+      if (caller.entry.valueLength() > Heap.UNCHECKED_MAX) {
         caller.entry.clear(); // at once: the next write may need the room
       }
       caller.shard.unlock();
@@ -220,32 +222,15 @@ public final class DirectAccess {
     }
   }
 
-  private void makeRoom(int bytes) {
-    boolean isLarge = bytes > Reclaimer.LARGE_BYTES;
-    if (eviction.isWithinLimit(0, bytes) && !isLarge && !reclaimer.needsAssistance()) {
+  private void evictFor(int bytes) {
+    if (eviction.isWithinLimit(0, bytes) && !reclaimer.needsAssistance()) {
       return;
     }
     Worker worker = executor.workers().take();
     try {
       reclaimer.assist(worker, bytes);
-      if (!eviction.makeRoom(worker, 0, bytes)
-          || (isLarge && !reclaimer.makeRoomToStore(worker, null, bytes))) {
-        throw new StoreFullException("used memory is above maxmemory");
-      }
-    } finally {
-      executor.workers().release(worker);
-    }
-  }
-
-  /** Makes room for a call that has found none to be repeated, or throws its failure. */
-  private void recover(StoreFullException failure, int failures) {
-    Worker worker = executor.workers().take();
-    try {
-      forgetValues();
-      if (failure.bytes() == 0
-          || failures > CommandExecutor.REPEATS_MAX
-          || !reclaimer.makeRoomOnHeap(worker, failure.bytes() + Reclaimer.LARGE_BYTES)) {
-        throw failure;
+      if (!eviction.evictToLimit(worker, 0, bytes)) {
+        throw new NoMemoryException("used memory is above maxmemory");
       }
     } finally {
       executor.workers().release(worker);
@@ -253,16 +238,7 @@ public final class DirectAccess {
   }
 
   public byte @Nullable [] get(byte[] key) {
-    for (int failures = 1; ; failures++) {
-      try {
-        return tryGet(key);
-      } catch (StoreFullException e) {
-        recover(e, failures);
-      }
-    }
-  }
 
-  private byte @Nullable [] tryGet(byte[] key) {
     Caller caller = begin(key);
     try {
       return findString(caller) ? caller.entry.copyValue() : null;
@@ -279,7 +255,7 @@ public final class DirectAccess {
       }
       Entry entry = caller.entry;
       int n = entry.valueLength();
-      System.arraycopy(entry.bytes(), entry.valueOffset(), into, 0, Math.min(n, into.length));
+      Buffers.copy(entry.bytes(), entry.valueOffset(), into, 0, Math.min(n, into.length));
       return n;
     } finally {
       end(caller);
@@ -302,18 +278,7 @@ public final class DirectAccess {
     if ((context.flags().restrictions() & ServerFlags.PAUSED) != 0) {
       pause.awaitWrites(); // nothing is evicted until then
     }
-    makeRoom(value.length);
-    for (int failures = 1; ; failures++) {
-      try {
-        trySet(key, value, ttlMillis);
-        return;
-      } catch (StoreFullException e) {
-        recover(e, failures);
-      }
-    }
-  }
-
-  private void trySet(byte[] key, byte[] value, long ttlMillis) {
+    evictFor(value.length);
     Caller caller = beginChange(key);
     try {
       Entry entry = caller.entry;

@@ -61,13 +61,7 @@ public final class Dispatcher {
     serverFlags = context.flags();
     preconditions =
         new CommandPreconditions(
-            context,
-            executor,
-            transactions,
-            pause,
-            eviction,
-            reclaimer,
-            new Throttle(context, timers));
+            context, executor, transactions, pause, eviction, new Throttle(context, timers));
   }
 
   /**
@@ -89,7 +83,7 @@ public final class Dispatcher {
       }
     }
     worker.begin(session, end - from, a.length - end);
-    eviction.makeRoom(worker); // clients' buffers count too, and reads make them grow
+    eviction.evictToLimit(worker); // as in Redis, any command may evict
     int at = from;
     long drained = out.drained();
     long changes = worker.stats().dirty;
@@ -97,16 +91,23 @@ public final class Dispatcher {
     try {
       while (at < end) {
         batch.clear();
-        int most = session.isAuthenticated() ? CommandBatch.COMMANDS_MAX : 1;
+        boolean isAlone = decoder.hasDetached();
+        int most = session.isAuthenticated() && !isAlone ? CommandBatch.COMMANDS_MAX : 1;
         int next = decoder.decode(a, at, end, batch, most);
         int count = batch.count();
-        if (count > 0) {
+        if (count > 0 && isAlone) {
+          worker.prefetch().findFirst(batch, a);
+        } else if (count > 0) {
           worker.prefetch().prepare(batch, session.database(), a);
         }
         for (int i = 0; i < count; i++) {
           run(session, worker, a, i);
           if (worker.longTurn() != null) {
             i = startLongTurn(session, worker, a, i);
+          }
+          if (isAlone && session.halt() != Session.Halt.POSTPONED) {
+            worker.request().forgetDetached();
+            decoder.releaseDetached();
           }
           if (session.halt() != Session.Halt.NONE || worker.isTimeSliceOver()) {
             decoder.restore(a);
@@ -144,7 +145,6 @@ public final class Dispatcher {
       worker.end();
       if (end - from > COUNTED_FROM) {
         context.clientMemory().update(session); // it may have kept some of that
-        context.clientMemory().closeIfHeapIsExhausted();
       }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);
@@ -227,7 +227,8 @@ public final class Dispatcher {
   private boolean isUnrestricted(Session session, CommandSpec command, Request request) {
     return (session.restrictions() | serverFlags.restrictions() | command.restrictions()) == 0
         && command.accepts(request.argc())
-        && request.byteCount() <= Reclaimer.LARGE_BYTES
+        && !session.decoder().hasDropped()
+        && request.byteCount() <= CommandPreconditions.LARGE_BYTES
         && ((command.flags() & CommandPreconditions.MAY_GROW) == 0
             || eviction.isWithinLimit(session.database(), request.byteCount()));
   }
@@ -244,7 +245,11 @@ public final class Dispatcher {
         batch.lengths(),
         batch.first(i),
         batch.argc(i));
-    request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
+    if (session.decoder().hasDetached()) {
+      request.pointDetached(session.decoder());
+    } else {
+      request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
+    }
     return request;
   }
 
@@ -254,8 +259,7 @@ public final class Dispatcher {
    */
   private void runChecked(
       Session session, Worker worker, byte[] a, int i, @Nullable CommandSpec command) {
-    long room = 0;
-    int failures = 0;
+
     while (true) {
       Request request = point(session, worker, a, i, command);
       int restrictions = serverFlags.restrictions();
@@ -271,17 +275,7 @@ public final class Dispatcher {
           preconditions.reject(session, worker, passed, Errors.BUSY);
           return;
         }
-        case NO_MEMORY -> {
-          long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
-          room = CommandExecutor.nextRoom(room, lacking, ++failures);
-          if (failures > CommandExecutor.REPEATS_MAX
-              || !(preconditions.makeRoomOnHeap(worker, request, room)
-                  || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking))
-                  || serverFlags.restrictions() != restrictions)) {
-            preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
-            return;
-          }
-        }
+
         case NEEDS_DISK -> {
           awaitDisk(session, worker, a, i);
           return;

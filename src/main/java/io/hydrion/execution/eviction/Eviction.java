@@ -9,6 +9,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.EvictionPool;
 import io.hydrion.execution.EvictionPool.Candidate;
+import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
@@ -25,6 +26,7 @@ import io.hydrion.store.Stores;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.EvictionPolicy.Scope;
 import io.hydrion.util.Scheduler;
+import it.unimi.dsi.fastutil.ints.IntOpenHashSet;
 import it.unimi.dsi.fastutil.ints.IntSet;
 import it.unimi.dsi.fastutil.ints.IntSets;
 import java.util.concurrent.Future;
@@ -198,17 +200,17 @@ public final class Eviction {
 
   private void shrink() {
     shrinking.set(false);
-    boolean unused = makeRoom(shrinker);
+    boolean unused = evictToLimit(shrinker);
     for (NamedStore store : stores.all()) {
-      unused = store.mayEvictInBackground() && makeRoomIn(shrinker, store, 0);
+      unused = store.mayEvictInBackground() && evictFrom(shrinker, store, 0);
     }
     shrinker.forgetValues();
     Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
   }
 
-  /** As {@link #makeRoom(Worker, int, long)}, for a caller that adds little or nothing. */
-  public boolean makeRoom(Worker worker) {
-    return makeRoom(worker, -1, 0);
+  /** As {@link #evictToLimit(Worker, int, long)}, for a caller that adds little or nothing. */
+  public boolean evictToLimit(Worker worker) {
+    return evictToLimit(worker, -1, 0);
   }
 
   /**
@@ -220,9 +222,9 @@ public final class Eviction {
    *     has been freed, or large writes would outrun the eviction of small keys.
    * @return false when there is nothing more to evict, or import-mode forbids it
    */
-  public boolean makeRoom(Worker worker, int database, long addedBytes) {
+  public boolean evictToLimit(Worker worker, int database, long addedBytes) {
     NamedStore store = database < 0 ? null : stores.of(database);
-    if (store != null && !(store.canHold(addedBytes) && makeRoomIn(worker, store, addedBytes))) {
+    if (store != null && !(store.canHold(addedBytes) && evictFrom(worker, store, addedBytes))) {
       store.count(NamedStore.Count.REJECTED_WRITES);
       return false;
     }
@@ -232,7 +234,7 @@ public final class Eviction {
                 || !overLimit.getAsBoolean()));
   }
 
-  private boolean makeRoomIn(Worker worker, NamedStore store, long addedBytes) {
+  private boolean evictFrom(Worker worker, NamedStore store, long addedBytes) {
     if (store.refusal() != null) {
       return !flags.expiresKeys() && !store.isTiered() && !flags.isImporting();
     } else if (!store.isFull() || (store.isTiered() && store.hasAbsentKeys())) {
@@ -254,7 +256,7 @@ public final class Eviction {
 
   /** Moves values of any stores to disk, which costs no key; false if there are too few. */
   private boolean demote(long bytes, @Nullable BooleanSupplier isNeeded) {
-    long owed = Math.max(bytes, isNeeded == null ? 1 : budget.charged() - budget.limit());
+    long owed = Math.max(bytes, isNeeded == null ? 1 : budget.data() - budget.limit());
     for (NamedStore store : stores.all()) {
       if (store.isTiered() && owed > 0) {
         owed -= store.demote(store.memory() - owed, context.clock().millis(), true);
@@ -271,13 +273,10 @@ public final class Eviction {
   }
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
-  boolean evictBytes(Worker worker, long bytes, IntSet sparedHashes) {
-    worker.evictionPool().spare(sparedHashes);
-    try {
-      return evictForServer(worker, databaseOf(worker), bytes, null) && flags.expiresKeys();
-    } finally {
-      worker.evictionPool().spare(IntSets.EMPTY_SET);
-    }
+  public boolean evictBytes(Worker worker, long bytes) {
+    return !flags.isImporting()
+        && evictForServer(worker, databaseOf(worker), bytes, null)
+        && flags.expiresKeys();
   }
 
   private static int databaseOf(Worker worker) {
@@ -285,12 +284,20 @@ public final class Eviction {
     return session == null ? -1 : session.database();
   }
 
-  /** As {@link #evictBytes}, within a command; the worker keeps its locks. */
-  boolean evictNested(Worker outer, long bytes, IntSet sparedHashes) {
+  /**
+   * As {@link #evictBytes}, before a command of a transaction or script. The worker keeps its
+   * locks, and the keys that either has declared stay.
+   */
+  boolean evictNested(Request request, long bytes) {
+    Worker outer = request.worker();
     EvictionPolicy policy = policyFor(databaseOf(outer));
-    if (policy == null || !flags.expiresKeys()) {
+    if (policy == null || !flags.expiresKeys() || outer.effects().isCollecting()) {
       return false;
     }
+    IntSet sparedHashes = new IntOpenHashSet();
+    Request.Route spare = (command, key) -> sparedHashes.add(command.key(key, new Entry()).hash());
+    request.route(spare);
+    outer.request().route(spare);
     Worker worker = executor.workers().take();
     int targets = outer.effects().targets();
     try {

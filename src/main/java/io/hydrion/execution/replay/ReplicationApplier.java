@@ -10,7 +10,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
@@ -20,7 +19,6 @@ import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -39,12 +37,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private static final Logger LOG = LogManager.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
-
-  /** A value needs room in the buffer, later in the store, and each time for log or backlog. */
-  private static final int COPIES = 2;
-
-  /** The time for the collector, a snapshot or a backlog to free memory. */
-  private static final long MEMORY_WAIT_NS = 250_000_000;
 
   /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
   private static final int BEHIND_BYTES = 32 * 1024;
@@ -178,7 +170,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
   private boolean mayBatch() {
     return passesOn
-        && !context.keyspace().slabs().isStarved() // a batch cannot wait for memory
+        && !context.keyspace().slabs().isFull() // a batch cannot fail as a whole
         && context.settings().ioThreads() > 1
         && context.telemetry().monitors().isEmpty()
         && context.flags().notifiedClasses() == 0;
@@ -222,14 +214,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       long wanted =
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
       if (kept + (long) more > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
-          || wanted > Integer.MAX_VALUE - 128
-          || (wanted > KEPT_MAX && !awaitRoom(COPIES * wanted))) {
+          || wanted > Integer.MAX_VALUE - 128) {
         throw new IOException("no room for a command of the primary");
       }
       byte[] larger = BufferPool.tryTake((int) wanted);
-      if (larger == null && awaitRoom(COPIES * wanted)) {
-        larger = BufferPool.tryTake((int) wanted);
-      }
+
       if (larger == null) {
         throw new IOException("no room for a command of the primary");
       }
@@ -242,21 +231,6 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     decoded -= start;
     end = kept;
     start = 0;
-  }
-
-  /**
-   * Waits a while for room, which may be in the heap's reserve. To give up ends the connection, and
-   * a command that is larger than the primary's backlog then costs a full sync.
-   */
-  private boolean awaitRoom(long bytes) throws IOException {
-    for (int failures = 0; failures < CommandExecutor.REPEATS_MAX; failures++) {
-      if (executor.makeRoomOnHeap(worker, bytes) || Heap.hasReserveFor(bytes)) {
-        return true;
-      }
-      checkNotStopped();
-      LockSupport.parkNanos(MEMORY_WAIT_NS);
-    }
-    return false;
   }
 
   @Override
@@ -274,10 +248,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       worker.storeRules().prefetch(request);
     }
     long bytes = request.byteCount() + session.queuedBytes();
-    if (bytes > KEPT_MAX) { // as the primary has done; what it has evicted has left holes here
-      runBatch();
-      boolean unused = executor.makeRoomOnHeap(worker, COPIES * bytes);
-    } else if (isBatching && !hasSkipped && addToBatch(request, after)) {
+    if (bytes <= KEPT_MAX && isBatching && !hasSkipped && addToBatch(request, after)) {
       return;
     }
     runBatch();
@@ -314,21 +285,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   /** Runs a command. It is repeated for some time when memory is short: a full sync costs more. */
   private void execute(Request request) throws IOException {
-    for (int failures = 0; ; checkNotStopped()) {
-      switch (executor.run(worker, request, context.flags().restrictions())) {
-        case DONE -> {
-          return;
-        }
-        case NO_MEMORY -> {
-          if (++failures > CommandExecutor.REPEATS_MAX) {
-            failed(request, Errors.OUT_OF_MEMORY);
-            checkNotDiverged();
-          } else if (!executor.makeRoomOnHeap(worker, worker.lackingBytes)) {
-            LockSupport.parkNanos(MEMORY_WAIT_NS);
-          }
-        }
-        case BUSY, CHECK_AGAIN, NEEDS_DISK -> {}
-      }
+    while (executor.run(worker, request, context.flags().restrictions())
+        != CommandExecutor.Outcome.DONE) {
+      checkNotStopped();
     }
   }
 

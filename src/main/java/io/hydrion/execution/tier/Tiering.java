@@ -7,6 +7,7 @@ import io.hydrion.execution.StoreRules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.session.Session;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
@@ -15,7 +16,6 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.SampledKey;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
@@ -135,7 +135,7 @@ public final class Tiering implements AutoCloseable {
                 () -> {
                   long left = AHEAD_MAX;
                   if (store != null && store.isTiered()) {
-                    makeRoom(store);
+                    demote(store);
                     left = Math.min(left, store.options().maxmemory() / AHEAD_PARTS);
                   }
                   long unused = StoreRules.Wanted.prefetch(context, keys, left);
@@ -147,7 +147,7 @@ public final class Tiering implements AutoCloseable {
   private void attempt(Runnable task, Runnable last) {
     try {
       task.run();
-    } catch (TierException | StoreFullException e) {
+    } catch (TierException | NoMemoryException e) {
       if (warnings.admits()) {
         LOG.warn("{}. This is logged at most once a minute.", e.getMessage());
       }
@@ -169,7 +169,7 @@ public final class Tiering implements AutoCloseable {
   }
 
   /** Moves values to disk, at its pace, until event loops have some room to spare. */
-  private void makeRoom(NamedStore store) {
+  private void demote(NamedStore store) {
     long target = store.memoryTarget();
     // Only what is too much now: others may add more as fast as this takes it away.
     for (long owed = store.memory() - target; owed > 0 && !threads.isShutdown(); ) {
@@ -262,7 +262,7 @@ public final class Tiering implements AutoCloseable {
     attempt(directory::overlayIfBroken, disk::catchUp);
     for (NamedStore store : stores.all()) {
       if (store.isTiered()) {
-        attempt(() -> store.settleWrites(() -> makeRoom(store)), () -> {});
+        attempt(() -> store.settleWrites(() -> demote(store)), () -> {});
         store.dropCopies();
       }
     }

@@ -114,7 +114,8 @@ public final class JsonArrayCommands {
 
   /** As in Redis, anything but an integer means the last element. */
   private static long indexOrLast(Request request, int i) {
-    return i < request.argc() && Bytes.isLong(request.bytes(), request.offset(i), request.length(i))
+    return i < request.argc()
+            && Bytes.isLong(request.bytes(i), request.offset(i), request.length(i))
         ? request.integer(i)
         : -1;
   }

@@ -3,7 +3,6 @@ package io.hydrion.json.service;
 import static io.hydrion.commandspec.CommandFlags.*;
 
 import io.hydrion.command.MemoryCheck;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -71,6 +70,7 @@ final class JsonCall {
   final Request request;
   final RespWriter out;
   final JsonBudget budget;
+  private long reservedBytes;
 
   private JsonCall(Request request, RespWriter out) {
     this.request = request;
@@ -95,9 +95,6 @@ final class JsonCall {
 
   static CommandHandler handler(Consumer<JsonCall> command) {
     return (request, out) -> {
-      if (request.command().has(CommandFlags.DENYOOM)) {
-        MemoryCheck.forSmallObjects(request);
-      }
       try {
         command.accept(new JsonCall(request, out));
       } catch (JsonException e) {
@@ -124,7 +121,8 @@ final class JsonCall {
     if (request.isReplaying()) {
       JsonValue.checkHeap(heldBytes, newBytes);
     } else {
-      MemoryCheck.forPieces(heldBytes, newBytes);
+      request.reserve(Math.max(0, heldBytes - reservedBytes));
+      reservedBytes = Math.max(reservedBytes, heldBytes);
     }
   }
 
@@ -154,7 +152,7 @@ final class JsonCall {
 
   Json value(int i) {
     MemoryCheck.forValue(request, request.length(i));
-    return JsonTextReader.read(request.bytes(), request.offset(i), request.length(i), budget);
+    return JsonTextReader.read(request.bytes(i), request.offset(i), request.length(i), budget);
   }
 
   Json value(int i, Wanted wanted) {

@@ -6,7 +6,7 @@ import io.hydrion.json.JsonBudget;
 import io.hydrion.json.JsonException;
 import io.hydrion.json.JsonTextReader;
 import io.hydrion.memory.Heap;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
@@ -87,10 +87,10 @@ public final class JsonValue implements ObjectValue {
                 }));
   }
 
-  /** The check for what a server has stored before, which may use the reserve of the heap. */
+  /** The check for what a server has stored before, which may take all of the memory. */
   static void checkHeap(long heldBytes, long newBytes) {
-    if (!Heap.hasReserveFor(HEADROOM + Heap.unseenBytes(heldBytes, newBytes))) {
-      throw StoreFullException.beforeChanges(HEADROOM + heldBytes);
+    if (!Heap.fits(heldBytes, HEADROOM + newBytes)) {
+      throw NoMemoryException.forData(heldBytes);
     }
   }
 
@@ -126,7 +126,7 @@ public final class JsonValue implements ObjectValue {
 
     private static void checkSize(long bytes, long bytesMax) {
       if (bytes > bytesMax) {
-        throw new StoreFullException("the document would not fit into maxmemory");
+        throw new NoMemoryException("the document would not fit into maxmemory");
       }
     }
   }

@@ -40,7 +40,7 @@ public final class Chunk {
    *     enough memory"
    */
   public static Chunk parse(byte[] source, String name) {
-    if (!Heap.hasRoomFor((long) WORST_RATIO * source.length)) {
+    if (!Heap.fits((long) WORST_RATIO * source.length)) {
       throw LuaError.outOfMemory();
     }
     Lexer lexer = new Lexer(source, name);

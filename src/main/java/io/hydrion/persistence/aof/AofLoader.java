@@ -73,7 +73,7 @@ final class AofLoader {
     try (Disk.Input in = disk.open(path)) {
       size = in.size();
       reader = new AofReader(in, from);
-      reader.askForRoom(sink);
+
       reader.readUntil(options.until());
       while (reader.next()) {
         if (reader.length() > 0) {

@@ -3,13 +3,12 @@ package io.hydrion.persistence.aof;
 import static io.hydrion.persistence.log.ReadBuffers.READ;
 import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
 
-import io.hydrion.persistence.log.LogSink;
+import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.zip.CRC32C;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a file of commands from front to back, a record at a time: one command, or all between
@@ -77,7 +76,6 @@ final class AofReader {
   private long valid;
   private End end = End.CLEAN;
   private boolean isOver;
-  private @Nullable LogSink sink;
   private long lastTimestamp;
   private long until = Long.MAX_VALUE;
   private boolean sawOnlyZeros = true;
@@ -93,11 +91,6 @@ final class AofReader {
     valid = offset;
   }
 
-  /** Sets who makes room on the heap for a large record. */
-  void askForRoom(LogSink value) {
-    sink = value;
-  }
-
   private void skip(long bytes) throws IOException {
     while (base < bytes) {
       int n = in.read(buffer, 0, (int) Math.min(buffer.length, bytes - base));
@@ -109,16 +102,18 @@ final class AofReader {
   }
 
   /** Writes the mark before the bytes that it covers; returns where it begins. */
-  static int putMark(byte[] a, int from, int to, long synced, long offset) {
+  static int putMark(byte[] a, int from, int to, Inserts inserts, long synced, long offset) {
     int start = from - MARK_LENGTH;
     System.arraycopy(MARK, 0, a, start, MARK.length);
-    putHex(a, start + LENGTH_AT, start + SYNCED_AT, to - from);
+    putHex(a, start + LENGTH_AT, start + SYNCED_AT, to - from + inserts.length());
     putHex(a, start + SYNCED_AT, start + OFFSET_AT, synced);
     putHex(a, start + OFFSET_AT, from - 2, offset);
     a[from - 2] = '\r';
     a[from - 1] = '\n';
     int summed = start + LENGTH_AT;
-    putHex(a, start + SUM_AT, summed, sum(a, summed, to - summed));
+    CRC32C crc = new CRC32C();
+    inserts.pieces(a, summed, to).forEach(crc::update);
+    putHex(a, start + SUM_AT, summed, crc.getValue());
     return start;
   }
 
@@ -417,7 +412,7 @@ final class AofReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base), sink);
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
       }
       long most = Math.min(buffer.length, (long) from + n + READ);
       int read = in.read(buffer, limit, (int) most - limit);

@@ -2,10 +2,10 @@ package io.hydrion.persistence.lifecycle;
 
 import static io.hydrion.config.Directives.LOADING_PROCESS_EVENTS_INTERVAL_BYTES;
 import static io.hydrion.config.Directives.RDBCHECKSUM;
-import static io.hydrion.config.Directives.REPLICAOF;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
@@ -14,24 +14,17 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
-import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.tracking.Cause;
-import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
@@ -59,7 +52,6 @@ public final class DatasetLoader {
   private volatile Runnable onBegin = () -> {};
   private volatile boolean isStopped;
   private volatile boolean isCopying;
-  private volatile boolean hasObjectFormat;
   private volatile Replication replicationOffset = Replication.NONE;
   private volatile @Nullable KeyspaceLoader loader;
 
@@ -78,7 +70,6 @@ public final class DatasetLoader {
   /** Refuses commands until {@link #end}. */
   public void begin() {
     running = true;
-    context.keyspace().slabs().setLoading(true);
     context.flags().restrict(ServerFlags.LOADING, true);
     context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);
   }
@@ -127,42 +118,11 @@ public final class DatasetLoader {
    * @param before runs before the first of them, when keys expire again
    */
   public void end(Runnable before) {
-    if (!hasObjectFormat && context.settings().get(REPLICAOF).isEmpty()) {
-      // Not on a replica, whose primary may be of the earlier version and append to such strings.
-      forEachPartition(this::upgradeStrings);
-    }
+
     running = false;
-    context.keyspace().slabs().setLoading(false);
     context.flags().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
     context.flags().restrict(ServerFlags.LOADING, false);
-  }
-
-  /** Replaces strings by the objects that {@link ObjectType.Loader#upgrade} finds in them. */
-  private void upgradeStrings(int shard, int database, Partition partition) {
-    Entry entry = new Entry();
-    Map<ByteKey, ObjectValue> found = new HashMap<>();
-    int slots = context.keyspace().shard(shard).slots();
-    for (ObjectType type : partition.types().objectTypes()) {
-      Partition.Visitor upgrade =
-          each -> {
-            ObjectValue value =
-                each.isString()
-                    ? type.loader().upgrade(each.bytes(), each.valueOffset(), each.valueLength())
-                    : null;
-            if (value != null) {
-              found.put(new ByteKey(each.copyKey()), value);
-            }
-          };
-      for (int slot = shard * slots; slot < (shard + 1) * slots; slot++) {
-        partition.forEach(slot, entry, upgrade);
-      }
-    }
-    found.forEach(
-        (key, value) -> {
-          partition.find(entry.key(key.bytes(), 0, key.bytes().length, partition.seed()));
-          partition.storeObject(entry, value, entry.expireAt(), entry.access());
-        });
   }
 
   private interface PartitionTask {
@@ -245,7 +205,6 @@ public final class DatasetLoader {
     forEachPartition((shard, database, partition) -> signal(shard, database, null, partition));
     context.tracking().invalidateAll(Cause.of(Cause.Kind.LOCAL));
     replicationOffset = by.place();
-    hasObjectFormat = by.hasObjectFormat();
   }
 
   private void restore(KeyspaceLoader by, Policy policy) {
@@ -286,7 +245,7 @@ public final class DatasetLoader {
       reader.read(by);
       finish(by);
       return new Copy(by, reader.rest());
-    } catch (RdbFormatException | StoreFullException | TierException e) {
+    } catch (RdbFormatException | NoMemoryException | TierException e) {
       throw new IOException(e.getMessage(), e);
     } finally {
       isCopying = false;

@@ -8,6 +8,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
@@ -17,7 +18,6 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import org.apache.logging.log4j.LogManager;
@@ -64,7 +64,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   /** To go on would lose an acknowledged change. */
   private static void failIfOutOfMemory(String error) {
     if (Errors.isOutOfMemory(error)) {
-      throw new StoreFullException(error);
+      throw new NoMemoryException(error);
     }
   }
 
@@ -103,12 +103,6 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   }
 
   @Override
-  public void makeRoom(long bytes) throws IOException {
-    flush(); // these may be the evictions that once made room for it
-    boolean unused = executor.makeRoomOnHeap(worker, bytes);
-  }
-
-  @Override
   public void progress(long read, long total) {
     loading.progress(read, total);
   }
@@ -142,7 +136,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   public void run(Request request, int end) throws IOException {
     try {
       executor.replay(worker, request);
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       throw new IOException(
           "Out of memory while running the append only file again. Its files are unchanged. Start"
               + " with more memory; a lower maxmemory applies after loading.",

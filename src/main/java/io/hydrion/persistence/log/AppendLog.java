@@ -186,7 +186,7 @@ public final class AppendLog implements Closeable {
    */
   long appendPooled(byte[] a, int off, int len, int first, int last) {
     if (!buffer.fits(len) && buffer.hasRoomAround(a, off, len)) {
-      return appendLong(a, off, len, first, last);
+      return appendLong(a, off, len, Inserts.NONE, first, last);
     }
     long end = append(a, off, len, first, last);
     BufferPool.release(a);
@@ -201,32 +201,40 @@ public final class AppendLog implements Closeable {
 
   private long appendToFull(byte[] a, int off, int len, int first, int last) {
     if (!buffer.fits(len)) {
-      byte[] copy = BufferPool.tryTake(buffer.roomBefore() + len + directory.paddingHead());
-      if (copy == null) {
-        return appendGap();
-      }
-      System.arraycopy(a, off, copy, buffer.roomBefore(), len);
-      return appendLong(copy, buffer.roomBefore(), len, first, last);
+      return appendCopy(a, off, len, Inserts.NONE, first, last);
     }
     long end = LogBuffer.FULL;
     while (end == LogBuffer.FULL) {
-      makeRoom();
+      writeFull();
       end = buffer.append(a, off, len, first, last);
     }
     return end;
   }
 
-  /** Appends a record that does not fit into the buffer, and writes it before returning. */
-  private long appendLong(byte[] pooled, int off, int len, int first, int last) {
-    long end = buffer.appendLong(pooled, off, len, first, last);
+  /**
+   * As {@link #appendLong}, with a copy of the array. The inserts are written from where they are.
+   */
+  long appendCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
+    int at = buffer.roomBefore();
+    byte[] copy = BufferPool.tryTake(at + len + directory.paddingHead());
+    if (copy == null) {
+      return appendGap();
+    }
+    System.arraycopy(a, off, copy, at, len);
+    return appendLong(copy, at, len, inserts.retain(at - off), first, last);
+  }
+
+  /** Appends a record that is a batch of its own, and writes it before returning. */
+  private long appendLong(byte[] pooled, int off, int len, Inserts inserts, int first, int last) {
+    long end = buffer.appendLong(pooled, off, len, inserts, first, last);
     if (!buffer.isDropping()) {
-      makeRoom();
+      writeFull();
     }
     return end;
   }
 
   /** Writes the buffer for an appender that found it full. */
-  private void makeRoom() {
+  private void writeFull() {
     awaitSlowSync();
     writer.write(false);
     LogFailure why = health.failure();

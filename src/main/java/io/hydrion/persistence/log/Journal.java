@@ -3,9 +3,9 @@ package io.hydrion.persistence.log;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
@@ -64,11 +64,17 @@ public final class Journal {
      * @param offset the {@link Journal#offset} after the record
      */
     void take(byte[] a, int off, int len, long offset);
+
+    /** As above, for a record with large arguments, in pieces. */
+    default void take(List<ByteBuffer> pieces, long offset) {
+      ByteBuffer whole = ByteBuffer.allocate(pieces.stream().mapToInt(ByteBuffer::remaining).sum());
+      pieces.forEach(whole::put);
+      take(whole.array(), 0, whole.capacity(), offset);
+    }
   }
 
   private final ReentrantLock lock = new ReentrantLock();
   private final List<Reader> readers = new CopyOnWriteArrayList<>();
-  private final AtomicLong pendingBytes = new AtomicLong();
   private volatile @Nullable AppendLog log;
   private volatile boolean isRead;
   private volatile long offset;
@@ -327,10 +333,19 @@ public final class Journal {
 
   @GuardedBy("lock")
   private void notifyReaders(byte[] a, int off, int len) {
-    long end = offset + (readers.isEmpty() ? 1 : len);
+    notifyReaders(a, off, len, Inserts.NONE);
+  }
+
+  @GuardedBy("lock")
+  private void notifyReaders(byte[] a, int off, int len, Inserts inserts) {
+    long end = offset + (readers.isEmpty() ? 1 : len + inserts.length());
     offset = end;
     for (Reader reader : readers) {
-      reader.take(a, off, len, end);
+      if (inserts.isEmpty()) {
+        reader.take(a, off, len, end);
+      } else {
+        reader.take(inserts.pieces(a, off, off + len), end);
+      }
     }
   }
 
@@ -344,6 +359,7 @@ public final class Journal {
    *
    * @param a has {@link #HEAD} bytes before the commands, and {@link #TAIL} after them, that may be
    *     overwritten
+   * @param inserts what else belongs to the commands; valid during the call
    * @param isPooled whether the array is from {@link BufferPool}, and the caller gives it up
    * @param isGroup whether there are several commands, which need MULTI and EXEC around them
    * @param firstDatabase the database of the first command
@@ -354,6 +370,7 @@ public final class Journal {
   public long append(
       byte[] a,
       int len,
+      Inserts inserts,
       boolean isPooled,
       boolean isGroup,
       int firstDatabase,
@@ -371,7 +388,7 @@ public final class Journal {
         int first = firstDatabase == database ? off : putSelect(a, off, firstDatabase);
         int start = isGroup ? putMulti(a, first) : first;
         database = lastDatabase;
-        notifyReaders(a, start, to - start);
+        notifyReaders(a, start, to - start, inserts);
       }
       AppendLog current = log;
       if (current == null || (targets & LOG) == 0) {
@@ -381,6 +398,11 @@ public final class Journal {
       boolean isWrapped = isGroup && !current.keepsRecordsWhole();
       int from = isWrapped ? putMulti(a, off) : off;
       int n = isWrapped ? to - from : len;
+      if (!inserts.isEmpty()) {
+        long end = current.appendCopy(a, from, n, inserts, firstDatabase, lastDatabase);
+        BufferPool.release(isPooled ? a : Bytes.EMPTY);
+        return end;
+      }
       return isPooled
           ? current.appendPooled(a, from, n, firstDatabase, lastDatabase)
           : current.append(a, from, n, firstDatabase, lastDatabase);
@@ -398,7 +420,7 @@ public final class Journal {
    */
   public long appendGap() {
     LOGGER.warn(
-        "The heap has no room for the changes of a command. The append log is rewritten, and"
+        "There is no memory for the changes of a command. The append log is rewritten, and"
             + " replicas need a full sync.");
     lock.lock();
     try {
@@ -415,15 +437,10 @@ public final class Journal {
     }
   }
 
-  /** Counts the bytes of large records that are being built; negative when they are done. */
-  public void countPending(long bytes) {
-    pendingBytes.addAndGet(bytes);
-  }
-
-  /** The bytes of the append log's buffers, and of large records that are being built. */
+  /** The bytes of the append log's buffers. */
   public long memory() {
     AppendLog current = log;
-    return pendingBytes.get() + (current == null ? 0 : current.memory());
+    return current == null ? 0 : current.memory();
   }
 
   /** Writes a MULTI command that ends at an index; returns where it begins. */

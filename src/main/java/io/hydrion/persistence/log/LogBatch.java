@@ -9,6 +9,9 @@ final class LogBatch {
   private final int limit;
   int to;
 
+  /** What belongs between these bytes, if the batch is one long record. */
+  Inserts inserts = Inserts.NONE;
+
   /** The position after the last record; set when the batch is closed. */
   long end;
 
@@ -35,6 +38,11 @@ final class LogBatch {
 
   int free() {
     return limit - to;
+  }
+
+  void releaseInserts() {
+    inserts.release();
+    inserts = Inserts.NONE;
   }
 
   void clear() {

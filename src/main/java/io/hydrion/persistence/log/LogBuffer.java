@@ -150,28 +150,37 @@ final class LogBuffer {
   }
 
   /**
-   * Makes a record that does not fit a batch of its own, which should be written soon.
+   * Makes a record a batch of its own, which should be written soon.
    *
    * @param a from the pool, to which the batch returns it; see {@link #hasRoomAround}
+   * @param inserts the batch releases them
    */
-  long appendLong(byte[] a, int off, int len, int first, int last) {
-    int sum = directory.recordSum(a, off, len);
+  long appendLong(byte[] a, int off, int len, Inserts inserts, int first, int last) {
+    int sum = directory.recordSum(inserts.pieces(a, off, off + len));
+    int inserted = (int) inserts.length();
     lock.lock();
     try {
       if (isDropping) {
         BufferPool.release(a);
-        return advance(len + head);
+        inserts.release();
+        return advance(len + inserted + head);
       }
       if (hasTimestamps) {
         beginSecond();
       }
       seal(null);
-      int from = (needsSelect(first) ? Journal.putSelect(a, off, first) : off) - head;
-      LogBatch own = new LogBatch(a, from, off + len);
+      int start = needsSelect(first) ? Journal.putSelect(a, off, first) : off;
+      LogBatch own = new LogBatch(a, start - head, off + len);
+      own.to = off + len;
+      own.inserts = inserts;
       own.second = active.second;
       active.second = 0;
-      put(own, a, off, len, sum, first, last);
-      own.end = advance(own.to - own.from);
+      if (head != 0) {
+        sum = start == off ? sum : directory.recordSum(inserts.pieces(a, start, own.to));
+        directory.putRecordHead(a, own.from, own.to - start + inserted, sum);
+      }
+      database = last;
+      own.end = advance(own.to - own.from + inserted);
       sealed.add(own);
       return own.end;
     } finally {
@@ -225,9 +234,7 @@ final class LogBuffer {
       directory.putRecordHead(batch.bytes, at, len, sum);
       at += head;
     }
-    if (a != batch.bytes) {
-      System.arraycopy(a, off, batch.bytes, at, len);
-    }
+    System.arraycopy(a, off, batch.bytes, at, len);
     batch.to = at + len;
   }
 
@@ -270,6 +277,7 @@ final class LogBuffer {
 
   /** Takes back a batch that has been written. */
   void recycle(LogBatch batch) {
+    batch.releaseInserts();
     if (batch.capacity() != capacity || batch.from != directory.batchHead()) {
       BufferPool.release(batch.bytes);
       return;
@@ -362,6 +370,7 @@ final class LogBuffer {
 
   /** Drops a batch that will not be written, and its cut. */
   void forget(LogBatch batch) {
+    batch.releaseInserts();
     LogRotation cut = batch.cut;
     if (cut != null) {
       cut.failure = new IOException("the append log has failed");

@@ -4,7 +4,9 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -97,6 +99,11 @@ public abstract class LogDirectory {
     return 0;
   }
 
+  /** As above, for a record in pieces, which it uses up. */
+  public int recordSum(List<ByteBuffer> pieces) {
+    return 0;
+  }
+
   public void putRecordHead(byte[] to, int at, int len, int sum) {}
 
   /** The maximum length of a batch's header. */
@@ -111,7 +118,8 @@ public abstract class LogDirectory {
    * @param second the timestamp, in s since the epoch; 0: none
    * @return where the bytes to be written begin
    */
-  public int putBatchHead(byte[] a, int from, int to, long syncedSize, long second) {
+  public int putBatchHead(
+      byte[] a, int from, int to, Inserts inserts, long syncedSize, long second) {
     return from;
   }
 

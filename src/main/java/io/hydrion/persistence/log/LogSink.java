@@ -24,9 +24,6 @@ public interface LogSink {
    */
   void record(byte[] a, int off, int len) throws IOException;
 
-  /** Frees memory, if it can: the heap has no room for this many bytes of the next record. */
-  default void makeRoom(long bytes) throws IOException {}
-
   /** How many bytes of all files have been read; called every few MiB. */
   default void progress(long read, long total) {}
 

@@ -1,10 +1,13 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -16,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe: writing and syncing have a lock each ({@link AppendLog} explains the locks).
  */
 final class LogWriter {
+  /** Large arguments reach the file through an array of this length. */
+  private static final int PASSING_BYTES = 256 * 1024;
+
   private static final long SLOW_SYNC_NS = TimeUnit.SECONDS.toNanos(2);
 
   /** The longest sync that a thread with other work may do itself. */
@@ -328,11 +334,14 @@ final class LogWriter {
     }
     long began = System.nanoTime();
     delay(began);
-    int from = directory.putBatchHead(batch.bytes, batch.from, batch.to, syncedSize, batch.second);
-    int len = batch.to - from;
+    int from =
+        directory.putBatchHead(
+            batch.bytes, batch.from, batch.to, batch.inserts, syncedSize, batch.second);
+    int len = batch.to - from + (int) batch.inserts.length();
     try {
       int head = putPaddingHead(out, batch, len);
-      out.write(batch.bytes, from, len + head, len);
+      int rest = batch.inserts.isEmpty() ? from : writeUpToLastPiece(out, batch, from);
+      out.write(batch.bytes, rest, batch.to - rest + head, batch.to - rest);
     } catch (IOException e) {
       boolean heals = LogFailure.isNoSpace(e) && truncateTornTail(out);
       health.fail(LogFailure.of(LogFailure.Step.WRITE, e, heals));
@@ -348,6 +357,29 @@ final class LogWriter {
       health.recovered();
     }
     return true;
+  }
+
+  /** Writes a batch up to the end of its last insert, and returns where its array goes on. */
+  private static int writeUpToLastPiece(Disk.Output out, LogBatch batch, int from)
+      throws IOException {
+    List<ByteBuffer> pieces = batch.inserts.pieces(batch.bytes, from, batch.to);
+    int rest = pieces.removeLast().position();
+    byte[] passing = BufferPool.take(PASSING_BYTES);
+    int filled = 0;
+    for (ByteBuffer piece : pieces) {
+      while (piece.hasRemaining()) {
+        if (filled == PASSING_BYTES) {
+          out.write(passing, 0, filled);
+          filled = 0;
+        }
+        int n = Math.min(piece.remaining(), PASSING_BYTES - filled);
+        piece.get(passing, filled, n);
+        filled += n;
+      }
+    }
+    out.write(passing, 0, filled);
+    BufferPool.release(passing);
+    return rest;
   }
 
   /** Writes a new header for the remaining padding after a batch; returns its length. */

@@ -2,7 +2,6 @@ package io.hydrion.persistence.log;
 
 import io.hydrion.memory.Heap;
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Sizes the array in which a log is read. A record has to be in it as a whole, beside the keys, so
@@ -23,19 +22,15 @@ public final class ReadBuffers {
    * Copies a full array into a longer one.
    *
    * @param needed how many bytes are known to be needed in all
-   * @param sink is asked to make room if there is none
    * @throws IOException when the heap has no room
    */
-  public static byte[] grow(byte[] full, long needed, @Nullable LogSink sink) throws IOException {
+  public static byte[] grow(byte[] full, long needed) throws IOException {
     if (full.length == RECORD_MAX) {
       throw new IOException("a record has more than 2 GB");
     }
     int length = (int) Math.min(Math.max(needed + READ, full.length * 3L / 2), RECORD_MAX);
-    byte[] longer = Heap.tryBytes(length, true);
-    if (longer == null && sink != null) {
-      sink.makeRoom(length);
-      longer = Heap.tryBytes(length, true);
-    }
+    byte[] longer = Heap.tryBytes(length);
+
     if (longer == null) {
       throw new IOException("the heap has no room for a record of " + needed + " bytes or more");
     }

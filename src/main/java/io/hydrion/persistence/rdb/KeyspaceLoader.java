@@ -7,6 +7,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions.Compression;
+import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -20,7 +21,6 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.Copies;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
@@ -83,7 +83,6 @@ public final class KeyspaceLoader
   private BiConsumer<RdbString, RdbString> auxFields = (name, value) -> {};
   private String streamId = "";
   private long streamOffset = -1;
-  private boolean hasObjectFormat;
 
   /**
    * @param nowMillis keys that have expired by then are skipped
@@ -120,11 +119,6 @@ public final class KeyspaceLoader
   public void loadInBackground(BiConsumer<RdbString, RdbString> others) {
     firstDatabase = keyspace.stores().capacity();
     auxFields = others;
-  }
-
-  /** Whether the file's writer had object values, so that its strings are only strings. */
-  public boolean hasObjectFormat() {
-    return hasObjectFormat;
   }
 
   /** How many keys have been loaded. */
@@ -165,7 +159,6 @@ public final class KeyspaceLoader
       case "used-mem" -> writerMemory = Math.max(0, number);
       case "repl-stream-db" -> selected = Math.clamp(number, 0, keyspace.stores().capacity() - 1);
       case RdbFileWriter.STORE_FIELD -> define(value.text());
-      case RdbFileWriter.FORMAT_FIELD -> hasObjectFormat = true;
       case "repl-offset" -> streamOffset = number;
       case "repl-id" -> {
         if (value.length() == ID_LENGTH) {
@@ -234,7 +227,7 @@ public final class KeyspaceLoader
   public @Nullable ByteBuffer longString(int length) {
     // A primary may send slowly, and clients that are served meanwhile would wait for the lock.
     boolean isServing = firstDatabase > 0;
-    return isServing && Heap.hasRoomFor(4L * length) ? null : value().longString(length);
+    return isServing && Heap.fits(4L * length) ? null : value().longString(length);
   }
 
   /** The destination of the current key's value; locks its shard on the first call. */
@@ -392,7 +385,7 @@ public final class KeyspaceLoader
       loaded++;
       unlock();
       if (keyspace.stores().of(database) instanceof NamedStore store && store.isTiered()) {
-        makeRoom(store);
+        demote(store);
       }
       delay(delayNanos);
     }
@@ -403,7 +396,7 @@ public final class KeyspaceLoader
   }
 
   /** Moves values to disk as they arrive: there may be more of them than the heap holds. */
-  private void makeRoom(NamedStore store) {
+  private void demote(NamedStore store) {
     // A replica keeps its own keys meanwhile.
     long limit = store.options().maxmemory() / (firstDatabase > 0 ? 8 : 1);
     long unused = store.demote(limit, accessMillis, true);

@@ -18,8 +18,6 @@ import java.util.Locale;
  * at once.
  */
 public final class RdbFileWriter {
-  /** The auxiliary field that tells our files from those of versions without object values. */
-  static final String FORMAT_FIELD = "hydrion-format";
 
   /** The auxiliary field with the definition of a named store. It precedes all keys. */
   public static final String STORE_FIELD = "hydrion-store";
@@ -84,7 +82,6 @@ public final class RdbFileWriter {
       writeAuxField("repl-offset", Long.toString(at.offset));
     }
     writeAuxField("aof-base", isLogBase ? "1" : "0");
-    writeAuxField(FORMAT_FIELD, "2");
   }
 
   /**

@@ -121,7 +121,7 @@ public final class RdbPayloads {
     public int read(byte[] into, int off, int len) throws IOException {
       int n = file.read(into, off, len);
       if (n > 0 && !isOver) {
-        makeRoom(n);
+        compact(n);
         System.arraycopy(into, off, kept, keptLength, n);
         keptLength += n;
       }
@@ -129,7 +129,7 @@ public final class RdbPayloads {
     }
 
     /** Drops the bytes that belong to no open value. */
-    private void makeRoom(int more) throws IOException {
+    private void compact(int more) throws IOException {
       int dropped = (int) ((valueFrom < 0 ? reader.offset() : valueFrom) - keptFrom);
       if (dropped > 0) {
         keptFrom += dropped;

@@ -2,12 +2,12 @@ package io.hydrion.persistence.rdb;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.memory.Copies;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
-import io.hydrion.store.arena.Copies;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;

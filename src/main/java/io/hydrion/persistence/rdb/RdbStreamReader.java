@@ -1,11 +1,11 @@
 package io.hydrion.persistence.rdb;
 
-import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.Listpack;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -332,7 +332,7 @@ final class RdbStreamReader {
     }
 
     void repeat(int word) {
-      add(bytes(), offsets.getInt(word), lengths.getInt(word));
+      add(bytes(word), offsets.getInt(word), lengths.getInt(word));
     }
 
     private void add(byte[] a, int off, int len) {
@@ -345,10 +345,9 @@ final class RdbStreamReader {
       int used = word == 0 ? 0 : offsets.getInt(word - 1) + lengths.getInt(word - 1);
       if (len > copies.length - used) {
         long wanted = (long) used + len + used / 4 + 256;
-        byte[] larger =
-            wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
+        byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
         if (larger == null) {
-          throw new StoreFullException("no room on the heap for a stream entry");
+          throw new NoMemoryException("no room on the heap for a stream entry");
         }
         System.arraycopy(copies, 0, larger, 0, used);
         copies = larger;
@@ -363,7 +362,7 @@ final class RdbStreamReader {
     }
 
     @Override
-    public byte[] bytes() {
+    public byte[] bytes(int i) {
       return isCopied ? copies : node;
     }
 

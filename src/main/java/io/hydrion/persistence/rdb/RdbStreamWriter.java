@@ -6,7 +6,7 @@ import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamCursor;
 import io.hydrion.store.stream.StreamProducers;
 import io.hydrion.store.stream.StreamValue;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 
 /**
@@ -227,7 +227,7 @@ final class RdbStreamWriter {
     for (int i = 0; at.nextField(); i++) {
       int end = commonEnds.getInt(i);
       if (at.fieldLength() != end - from
-          || !Bytes.equal(at.bytes(), at.fieldOffset(), common.array(), from, end - from)) {
+          || !Buffers.equal(at.bytes(), at.fieldOffset(), common.array(), from, end - from)) {
         return false;
       }
       from = end;

@@ -1,11 +1,11 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
@@ -64,7 +64,7 @@ public final class RdbToCommands {
       converter.out.flush();
     } catch (RdbFormatException e) {
       throw new IOException("the snapshot cannot be read: " + e.getMessage(), e);
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       throw new IOException(
           "no memory for a copy of a large value; a log with aof-use-rdb-preamble needs none", e);
     } catch (UncheckedIOException e) {
@@ -292,7 +292,7 @@ public final class RdbToCommands {
       begin("XADD", 3 + count);
       out.bytes(key).id(ms, seq);
       for (int i = 0; i < count; i++) {
-        out.bytes(words.bytes(), words.offset(i), words.length(i));
+        out.bytes(words.bytes(i), words.offset(i), words.length(i));
       }
     }
 

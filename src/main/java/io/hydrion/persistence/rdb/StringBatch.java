@@ -8,6 +8,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
@@ -124,6 +125,6 @@ final class StringBatch {
     boolean isNumber = n <= Bytes.LONG_TEXT_MAX && Bytes.isLong(bytes, at, n);
     Encoding encoding = isNumber ? Encoding.INT : Encoding.RAW;
     partition.store(current, ValueType.STRING, encoding, n, expiries[i], accesses[i], true);
-    System.arraycopy(bytes, at, current.bytes(), current.valueOffset(), n);
+    Buffers.copy(bytes, at, current.bytes(), current.valueOffset(), n);
   }
 }

@@ -20,6 +20,7 @@ import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -88,13 +89,13 @@ public final class ValueBuilder implements ValueSink {
     int n = value.length();
     boolean isNumber = n <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, value.offset(), n);
     owner.store(entry, ValueType.STRING, isNumber ? Encoding.INT : Encoding.RAW, n);
-    System.arraycopy(a, value.offset(), entry.bytes(), entry.valueOffset(), n);
+    Buffers.copy(a, value.offset(), entry.bytes(), entry.valueOffset(), n);
   }
 
   @Override
   public ByteBuffer longString(int length) {
     owner.store(entry, ValueType.STRING, Encoding.RAW, length);
-    return ByteBuffer.wrap(entry.bytes(), entry.valueOffset(), length).slice();
+    return entry.bytes().slice(entry.valueOffset(), length);
   }
 
   @Override
@@ -121,27 +122,27 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void listElement(RdbString element) {
-    list.push(element.bytes(), element.offset(), element.length(), false);
+    list.push(ByteBuffer.wrap(element.bytes()), element.offset(), element.length(), false);
   }
 
   @Override
   public void setMember(RdbString member) {
-    mustBe(set.add(member.bytes(), member.offset(), member.length()));
+    mustBe(set.add(ByteBuffer.wrap(member.bytes()), member.offset(), member.length()));
   }
 
   @Override
   public void sortedSetMember(RdbString member, double score) {
-    mustBe(sortedSet.put(member.bytes(), member.offset(), member.length(), score));
+    mustBe(sortedSet.put(ByteBuffer.wrap(member.bytes()), member.offset(), member.length(), score));
   }
 
   @Override
   public void hashField(RdbString field, RdbString value, long expireAt) {
     mustBe(
         hash.put(
-            field.bytes(),
+            ByteBuffer.wrap(field.bytes()),
             field.offset(),
             field.length(),
-            value.bytes(),
+            ByteBuffer.wrap(value.bytes()),
             value.offset(),
             value.length(),
             expireAt));
@@ -149,7 +150,7 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void arrayElement(long index, RdbString element) {
-    mustBe(array.put(index, element.bytes(), element.offset(), element.length()));
+    mustBe(array.put(index, ByteBuffer.wrap(element.bytes()), element.offset(), element.length()));
   }
 
   @Override
@@ -165,7 +166,7 @@ public final class ValueBuilder implements ValueSink {
 
   /** See {@link StreamValue#importBlock}. */
   int streamBlock(byte[] a, int at) {
-    return stream.importBlock(a, at);
+    return stream.importBlock(ByteBuffer.wrap(a), at);
   }
 
   @Override
@@ -181,19 +182,22 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead) {
-    group = stream.group(name.bytes(), name.offset(), name.length());
+    group = stream.group(ByteBuffer.wrap(name.bytes()), name.offset(), name.length());
     mustBe(group == null);
     long read = entriesRead == UNSPECIFIED ? stream.entriesReadAt(lastMs, lastSeq) : entriesRead;
-    group = stream.createGroup(name.bytes(), name.offset(), name.length(), lastMs, lastSeq, read);
+    group =
+        stream.createGroup(
+            ByteBuffer.wrap(name.bytes()), name.offset(), name.length(), lastMs, lastSeq, read);
   }
 
   @Override
   public void streamConsumer(RdbString name, long seenAt, long activeAt) {
     ConsumerGroup of = requireNonNull(group);
-    if (of.consumer(name.bytes(), name.offset(), name.length()) != 0) {
+    if (of.consumer(ByteBuffer.wrap(name.bytes()), name.offset(), name.length()) != 0) {
       throw new RdbFormatException("Duplicate stream consumer detected");
     }
-    consumer = of.createConsumer(name.bytes(), name.offset(), name.length(), seenAt);
+    consumer =
+        of.createConsumer(ByteBuffer.wrap(name.bytes()), name.offset(), name.length(), seenAt);
     of.setActive(consumer, activeAt);
   }
 
@@ -216,8 +220,20 @@ public final class ValueBuilder implements ValueSink {
   public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {
     int n = producer.length;
     byte[] a = mark.bytes();
-    mustBe(stream.producers().find(producer, 0, n, a, mark.offset(), mark.length()) == 0);
-    stream.producers().add(producer, 0, n, a, mark.offset(), mark.length(), ms, seq);
+    mustBe(
+        stream.producers().find(ByteBuffer.wrap(producer), 0, n, a, mark.offset(), mark.length())
+            == 0);
+    stream
+        .producers()
+        .add(
+            ByteBuffer.wrap(producer),
+            0,
+            n,
+            ByteBuffer.wrap(a),
+            mark.offset(),
+            mark.length(),
+            ms,
+            seq);
   }
 
   @Override

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.snapshot;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.BeforeImage;
@@ -9,7 +9,6 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.object.Value;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.util.Bytes;
@@ -62,7 +61,7 @@ final class LargeRecords {
   private final AtomicLong stringCopiesLeft;
 
   /** How much of a cache's collections and tables the images may still keep alive. */
-  private final AtomicLong sharedBytesLeft = new AtomicLong(Math.max(1, Heap.spareBytes() / 2));
+  private final AtomicLong sharedBytesLeft;
 
   private final Stores stores;
   private boolean isLast;
@@ -85,7 +84,12 @@ final class LargeRecords {
   LargeRecords(Snapshot snapshot, Keyspace keyspace, int number, boolean compresses) {
     this.snapshot = snapshot;
     this.number = number;
-    stringCopiesLeft = new AtomicLong(Math.max(STRING_COPIES_MAX, keyspace.memory() / 16));
+    stringCopiesLeft =
+        new AtomicLong(
+            Math.min(
+                Math.max(STRING_COPIES_MAX, keyspace.memory() / 16),
+                keyspace.slabs().availableBytes() / 4));
+    sharedBytesLeft = new AtomicLong(Math.max(1, keyspace.slabs().availableBytes() / 4));
     stores = keyspace.stores();
     imaging = keyspace.imaging();
     mayImage = imaging.compareAndSet(false, true);
@@ -153,7 +157,7 @@ final class LargeRecords {
     for (BeforeImage image; (image = taken.poll()) != null; ) {
       copied.add(image);
       if (!image.copy(pace::keep)) {
-        snapshot.fail(new StoreFullException("no room on the heap for a copy of a large value"));
+        snapshot.fail(new NoMemoryException("no room on the heap for a copy of a large value"));
       }
     }
   }

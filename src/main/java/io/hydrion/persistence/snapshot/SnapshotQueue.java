@@ -1,7 +1,7 @@
 package io.hydrion.persistence.snapshot;
 
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.locks.Condition;
@@ -21,7 +21,7 @@ final class SnapshotQueue {
    */
   private static final int CHUNKS = 4;
 
-  private static final int LARGE_CHUNK = (1 << 20) - Heap.ARRAY_HEADER;
+  private static final int LARGE_CHUNK = (1 << 20) - SlabAllocator.ARRAY_HEADER;
 
   /** The length of a chunk when there is little data, or little memory. */
   private static final int SMALL_CHUNK = 64 * 1024;

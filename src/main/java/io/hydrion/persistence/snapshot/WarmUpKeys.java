@@ -11,6 +11,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.SplittableRandom;
@@ -107,7 +108,7 @@ final class WarmUpKeys implements AggregateValue.Owner {
     try {
       find(i);
       partition.store(current, ValueType.STRING, Encoding.RAW, n, Partition.NEVER, 0, false);
-      System.arraycopy(value, 0, current.bytes(), current.valueOffset(), n);
+      Buffers.copy(value, 0, current.bytes(), current.valueOffset(), n);
     } finally {
       shard.unlock();
     }

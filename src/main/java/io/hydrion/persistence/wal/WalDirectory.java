@@ -9,6 +9,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.zip.CRC32C;
@@ -107,15 +108,27 @@ public final class WalDirectory extends LogDirectory {
     return sum(a, off, len);
   }
 
+  @Override
+  public int recordSum(List<ByteBuffer> pieces) {
+    CRC32C crc = sumOfLength(pieces.stream().mapToInt(ByteBuffer::remaining).sum());
+    pieces.forEach(crc::update);
+    return (int) crc.getValue();
+  }
+
   /** The checksum of a record with such a payload. */
   public static int sum(byte[] a, int off, int len) {
+    CRC32C crc = sumOfLength(len);
+    crc.update(a, off, len);
+    return (int) crc.getValue();
+  }
+
+  private static CRC32C sumOfLength(int len) {
     CRC32C crc = new CRC32C();
     crc.update(len & 0xff);
     crc.update(len >>> 8 & 0xff);
     crc.update(len >>> 16 & 0xff);
     crc.update(len >>> 24);
-    crc.update(a, off, len);
-    return (int) crc.getValue();
+    return crc;
   }
 
   @Override

@@ -3,12 +3,10 @@ package io.hydrion.persistence.wal;
 import static io.hydrion.persistence.log.ReadBuffers.READ;
 import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
 
-import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a segment from front to back, a record at a time.
@@ -42,7 +40,6 @@ public final class WalReader {
   private boolean isAtEnd;
   private boolean hasHead;
   private boolean isOver;
-  private @Nullable LogSink sink;
   private boolean isMark;
   private int recordAt;
   private int recordEnd;
@@ -54,11 +51,6 @@ public final class WalReader {
   public WalReader(Disk.Input in, long first) {
     this.in = in;
     this.first = first;
-  }
-
-  /** Sets who makes room on the heap for a large record. */
-  void askForRoom(LogSink value) {
-    sink = value;
   }
 
   /** What is appended after a sync, as the payload of a record. */
@@ -248,7 +240,7 @@ public final class WalReader {
         return false;
       }
       if (limit == buffer.length) {
-        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base), sink);
+        buffer = ReadBuffers.grow(buffer, Math.min((long) from + n, in.size() - base));
       }
       long most = Math.min(buffer.length, (long) from + n + READ);
       int read = in.read(buffer, limit, (int) most - limit);

@@ -1,29 +1,23 @@
 package io.hydrion.server.http;
 
-import io.hydrion.execution.eviction.LargeRequests;
-import io.hydrion.server.Backend;
-import io.hydrion.session.Session;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.memory.WorkMemory.Decision;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
-import java.util.List;
-import java.util.stream.Stream;
 
 /**
- * Holds a large body or gRPC message back while {@link LargeRequests} has no memory for it, as for
- * RESP. HTTP/1 is not read from then. An HTTP/2 stream gets no more flow-control window, so the
- * other streams of its connection go on. Belongs to the event loop of its connection.
+ * Holds a large body or gRPC message back while it waits for {@link WorkMemory}, as for RESP.
+ * HTTP/1 is not read from then. An HTTP/2 stream gets no more flow-control window, so the other
+ * streams of its connection go on. Belongs to the event loop of its connection.
  */
-final class BodyAdmission implements LargeRequests.Sender {
-  private final Backend backend;
+final class BodyAdmission {
+  private final WorkMemory.Admission admission;
   private final HttpClientConnection connection;
   private final HttpServerRequest request;
-  private final List<String> flow;
   private final Runnable onResume;
-  private volatile long heldBytes;
-  private long expectedBytes;
-  private long stallsAtMillis;
-  private boolean isWaiting;
-  private boolean isExempt;
+  private long admittedBytes;
+  private Decision decision = Decision.ADMITTED;
   private boolean hasArrived;
   private boolean hasEnded;
 
@@ -31,124 +25,88 @@ final class BodyAdmission implements LargeRequests.Sender {
    * @param onResume runs when the client may send again
    */
   BodyAdmission(
-      Backend backend,
+      WorkMemory work,
       HttpClientConnection connection,
       HttpServerRequest request,
-      List<String> flow,
       Runnable onResume) {
-    this.backend = backend;
     this.connection = connection;
     this.request = request;
-    this.flow = flow;
     this.onResume = onResume;
-    awaitProgressUntil(session().buffers().stallsAtMillis); // a new stream is no progress
+    admission = work.admission(Part.HTTP, late -> connection.executeLater(() -> resume(late)));
   }
 
-  @Override
-  public Session session() {
-    return connection.memory().account();
-  }
-
-  @Override
-  public List<?> flow() {
-    return Stream.concat(flow.stream(), Stream.of(connection)).toList(); // its streams share turns
-  }
-
-  @Override
-  public long heldBytes() {
-    return heldBytes;
-  }
-
-  /** Whether its buffer may grow. If not, only what is under way arrives until it may. */
-  boolean admits(long bufferBytes, long expectedBytes) {
-    heldBytes = bufferBytes;
-    isExempt &= expectedBytes <= this.expectedBytes;
-    this.expectedBytes = expectedBytes;
-    if (!isWaiting
-        && !isExempt
-        && !backend.reclaimer().largeRequests().admits(this, expectedBytes)) {
-      setWaiting(true);
+  /**
+   * Whether its buffer may grow. If not, only what is under way arrives until it may.
+   *
+   * @throws HttpException when it never will
+   */
+  boolean admits(long expectedBytes) {
+    if (decision == Decision.ADMITTED && expectedBytes > admittedBytes) {
+      decision = admission.request(expectedBytes - admittedBytes);
+      admittedBytes = expectedBytes;
+      setWaiting(isWaiting());
     }
-    return !isWaiting;
+    if (decision == Decision.REFUSED) {
+      throw OutputBuffer.outOfMemory();
+    }
+    return !isWaiting();
   }
 
-  /** Whether it will exceed the clients' allowance, so that evictions for it would be in vain. */
-  boolean isTooLarge() {
-    return expectedBytes >= backend.context().budget().allowanceMax();
+  /** So much more of what has been admitted is in use now, and counts as the client's memory. */
+  void allocated(long bytes) {
+    admission.granted().add(-Math.clamp(bytes, 0, admission.granted().bytes()));
   }
 
   boolean isWaiting() {
-    return isWaiting;
+    return decision == Decision.WAITING;
   }
 
   boolean hasArrived() {
     return hasArrived;
   }
 
-  boolean holdsUpOthers() {
-    return backend.reclaimer().largeRequests().waiting() > 0;
+  private void resume(Decision late) {
+    if (isWaiting()) {
+      decision = late;
+      setWaiting(false);
+      if (!hasEnded) {
+        onResume.run();
+      }
+      if (request.version() != HttpVersion.HTTP_2) {
+        connection.setReading(true);
+        request.resume();
+      }
+    }
   }
 
   private void setWaiting(boolean value) {
-    isWaiting = value;
-    awaitProgress();
-    if (value) {
-      connection.bodyReceived(); // the wait is not the client's fault
-      connection.memory().setWindow(request, 0);
-    } else if (!hasEnded) {
-      onResume.run();
-    }
-    if (request.version() == HttpVersion.HTTP_2) {
+    connection.memory().setArriving(this, !value && !hasArrived);
+    if (!value) {
       return;
     }
-    connection.setReading(!value); // Vert.x would first fill its queues
-    if (value) {
+    connection.bodyReceived(); // the wait is not the client's fault
+    connection.memory().setWindow(request, 0);
+    if (request.version() != HttpVersion.HTTP_2) {
+      connection.setReading(false); // Vert.x would first fill its queues
       connection.memory().countUndelivered(true);
       request.pause();
-    } else {
-      request.resume();
     }
   }
 
-  /** Gives the client more time, which does not count while it has to wait. */
-  void awaitProgress() {
-    awaitProgressUntil(Long.MAX_VALUE);
-  }
-
-  private void awaitProgressUntil(long latestMillis) {
-    long now = backend.context().clock().monotonicMillis();
-    stallsAtMillis = Math.min(latestMillis, now + LargeRequests.PATIENCE_MILLIS);
-    connection.memory().setArriving(this, !isWaiting && !hasArrived);
-  }
-
-  void extendDeadline(long millis) {
-    stallsAtMillis += millis;
-  }
-
-  long stallsAtMillis() {
-    return stallsAtMillis;
-  }
-
-  /** All of it has arrived. It keeps its turn until it has been stored. */
+  /** All of it has arrived. It keeps its place until it has been stored. */
   void arrived() {
     hasArrived = true;
     connection.memory().setArriving(this, false);
   }
 
-  @Override
-  public void resume(boolean exempts) {
-    connection.executeLater(
-        () -> {
-          isExempt = exempts;
-          setWaiting(false);
-        });
-  }
-
-  /** Lets other requests have their turn; returns whether any has it now. */
-  boolean end() {
+  /** Gives up its place, or its wait. */
+  void end() {
     hasEnded = true;
     arrived();
     connection.memory().countUndelivered(false);
-    return backend.reclaimer().largeRequests().leave(this);
+    admission.end();
+    if (isWaiting()) {
+      connection.executeLater(() -> resume(Decision.ADMITTED));
+    }
   }
 }

@@ -1,6 +1,5 @@
 package io.hydrion.server.http;
 
-import io.hydrion.execution.eviction.LargeRequests;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.vertx.core.http.HttpServerRequest;
@@ -34,10 +33,7 @@ final class BodyReader implements BodySink {
   private long length;
   private boolean isClosed;
 
-  /**
-   * What was under way when the client had to wait. Like unsent replies it lies outside the heap,
-   * where a crowd displaces no keys.
-   */
+  /** What was under way when the client had to wait. */
   private @Nullable ByteBuf parked;
 
   BodyReader(
@@ -106,24 +102,12 @@ final class BodyReader implements BodySink {
 
   private boolean tryGrow() {
     long capacity = capacity();
-    long expected = declared == 0 ? guessedLength(capacity) : Math.min(declared, lengthMax);
-    long held = (long) buffer.array().length + (parked == null ? 0 : parked.capacity());
-    boolean isSmallAndWhole = length == declared && length < LargeRequests.MEDIUM_BYTES;
-    boolean isAdmitted = isSmallAndWhole || exchange.isAdmitted(held, expected);
+    long expected = declared == 0 ? capacity : Math.min(declared, lengthMax);
+    boolean isAdmitted = exchange.isAdmitted(expected);
     if (isAdmitted) {
       grow(start + capacity);
     }
     return isAdmitted;
-  }
-
-  /** In a crowd, a body of unknown length has to wait before it holds much, and only once. */
-  private long guessedLength(long capacity) {
-    if (!exchange.backend().reclaimer().largeRequests().isCrowded()) {
-      return capacity;
-    }
-    return length <= LargeRequests.PEEK_BYTES
-        ? length
-        : Math.max(capacity, LargeRequests.LARGE_BYTES);
   }
 
   private long capacity() {
@@ -136,8 +120,8 @@ final class BodyReader implements BodySink {
 
   private void grow(long capacity) {
     exchange.holdInput(capacity - buffer.array().length);
-    exchange.requireBuffer(capacity);
-    if (isClosed) { // making room has closed this client
+    exchange.allocated(capacity - buffer.array().length);
+    if (isClosed) { // counting it has closed this client
       throw OutputBuffer.outOfMemory();
     }
     buffer.resize(capacity);

@@ -32,7 +32,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -347,34 +346,13 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     } else {
       arriving.remove(body);
     }
-    reportDeadline();
-  }
-
-  /** Whether the next read may begin a body that has to wait, and ends all reading. */
-  boolean mayPauseSoon() {
-    return http2 == null && arriving.isEmpty();
-  }
-
-  /** Runs a step that may keep the event loop from reading, which is not the client's fault. */
-  boolean withoutStalling(BooleanSupplier step) {
-    if (arriving.isEmpty()) {
-      return step.getAsBoolean();
-    }
-    long began = clock.monotonicMillis();
-    account.buffers().stallsAtMillis = Long.MAX_VALUE;
-    try {
-      return step.getAsBoolean();
-    } finally {
-      long millis = clock.monotonicMillis() - began;
-      arriving.forEach(body -> body.extendDeadline(millis));
-      reportDeadline();
-    }
-  }
-
-  private void reportDeadline() {
     account.buffers().queryBytes = arriving.isEmpty() ? 0 : inputBytes;
-    account.buffers().stallsAtMillis =
-        arriving.stream().mapToLong(BodyAdmission::stallsAtMillis).max().orElse(Long.MAX_VALUE);
+    account.buffers().awaitsInput = !arriving.isEmpty();
+  }
+
+  /** Records that so much more of a large body has arrived. */
+  void received(int bytes) {
+    account.buffers().receivedBytes += bytes;
   }
 
   /** Sets how many bytes of an HTTP/2 request may be under way. What has been granted still is. */

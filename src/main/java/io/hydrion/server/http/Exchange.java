@@ -8,11 +8,11 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.LogTags;
-import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.LargeReplies;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Reservation;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.session.ClientMemory;
@@ -30,7 +30,6 @@ import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -40,8 +39,6 @@ import org.jspecify.annotations.Nullable;
  * event loop of its connection. Failures become error responses.
  */
 public final class Exchange {
-  /** What all event loops need to parse JSON: they must not rely on the same free memory. */
-  private static final AtomicLong PARSING_BYTES = new AtomicLong();
 
   /** Each time that a body has grown by this much, the client's timeout starts again. */
   private static final int PROGRESS_BYTES = 64 * 1024;
@@ -69,9 +66,6 @@ public final class Exchange {
   /** Null unless the body is large. */
   private @Nullable BodyAdmission admission;
 
-  /** Null unless large replies are being converted. */
-  private LargeReplies.@Nullable Lease lease;
-
   /** What {@link #hold} has counted. */
   @GuardedBy("this")
   private long heldBytes;
@@ -93,7 +87,7 @@ public final class Exchange {
           if (reader != null) {
             reader.close();
           }
-          endTurn();
+          endAdmission();
           holdInput(-inputBytes);
           end();
         });
@@ -149,30 +143,30 @@ public final class Exchange {
     connection.memory().addToRequest(context.request(), bytes);
   }
 
-  /** Makes room on the heap, by eviction if need be; false when there is none. */
-  public boolean makeRoom(long bytes) {
-    return isReceivingBody() && admission != null && admission.isTooLarge()
-        ? Heap.hasRoomFor(bytes)
-        : connection.makeRoom(bytes);
+  /**
+   * Reserves work-memory for a step on the event loop, which closes it.
+   *
+   * @throws HttpException when that much is not free
+   */
+  public Reservation reserve(long bytes) {
+    Reservation reservation = work().reservation(Part.HTTP);
+    if (isClosing() || (bytes >= WorkMemory.LARGE_BYTES && !reservation.tryGrow(bytes))) {
+      throw OutputBuffer.outOfMemory();
+    }
+    return reservation;
   }
 
-  /** As {@link #makeRoom}, but fails the request. */
-  public void requireRoom(long bytes) {
-    if (isClosing() || !makeRoom(bytes)) {
-      throw OutputBuffer.outOfMemory();
+  private void withReserved(long bytes, Runnable step) {
+    Reservation reservation = reserve(bytes);
+    try {
+      step.run();
+    } finally {
+      reservation.close();
     }
   }
 
-  /** As {@link #requireRoom}, but slow readers give way before keys do. */
-  private void requireRoomForResponse(long bytes) {
-    // Replies that have had their turn may use the heap's reserve: they may hold what was popped.
-    if (!makeRoomForResponse(bytes) && (lease == null || !Heap.hasReserveFor(bytes))) {
-      throw OutputBuffer.outOfMemory();
-    }
-  }
-
-  private boolean makeRoomForResponse(long bytes) {
-    return lease == null ? connection.makeRoomForResponse(bytes) : connection.makeRoom(bytes);
+  private WorkMemory work() {
+    return backend.context().budget().work();
   }
 
   /** Whether the server has closed the client. Any thread may call it. */
@@ -222,12 +216,10 @@ public final class Exchange {
     appendBody(
         new OutputBuffer(0),
         body -> {
-          requireRoom(body.length());
           byte[] bytes = body.toBytes();
           holdInput(bytes.length - body.array().length);
           body.release();
-          requireRoom(bytes.length);
-          then.accept(bytes);
+          withReserved(bytes.length, () -> then.accept(bytes));
         });
   }
 
@@ -236,7 +228,6 @@ public final class Exchange {
     appendBody(
         new OutputBuffer(0),
         body -> {
-          requireBuffer(body.length());
           then.accept(body);
           body.release();
         });
@@ -245,15 +236,7 @@ public final class Exchange {
   /** As {@link #borrowBody}, for a JSON object. */
   public void json(JsonBody kind, Consumer<JsonNode> then) {
     borrowBody(
-        body -> {
-          long bytes = kind.memory(body.length());
-          try {
-            requireRoom(PARSING_BYTES.addAndGet(bytes));
-            then.accept(kind.object(body));
-          } finally {
-            PARSING_BYTES.addAndGet(-bytes);
-          }
-        });
+        body -> withReserved(kind.memory(body.length()), () -> then.accept(kind.object(body))));
   }
 
   /** As {@link #body}, without a copy: the body is appended to the beginning of a command. */
@@ -288,18 +271,19 @@ public final class Exchange {
    * Whether there is memory for a body or message of this length, in bytes. If not, the client is
    * held back until there is, and only what is under way still arrives.
    */
-  public boolean isAdmitted(long bufferBytes, long expectedBytes) {
-    if (hasEnded || !backend.reclaimer().largeRequests().mayHaveToWait(expectedBytes)) {
+  public boolean isAdmitted(long expectedBytes) {
+    if (hasEnded || expectedBytes < WorkMemory.LARGE_BYTES) {
       return true;
     } else if (admission == null) {
-      admission = new BodyAdmission(backend, connection, request(), flow(), this::awaitProgress);
+      admission = new BodyAdmission(work(), connection, request(), this::awaitProgress);
     }
-    return admission.admits(bufferBytes, expectedBytes);
+    return admission.admits(expectedBytes);
   }
 
   /** Records that more of the request has arrived. */
   public void progress(int chunkBytes) {
     arrivedBytes += chunkBytes;
+    connection.memory().received(chunkBytes);
     if (arrivedBytes / PROGRESS_BYTES != (arrivedBytes - chunkBytes) / PROGRESS_BYTES) {
       awaitProgress();
     }
@@ -310,9 +294,7 @@ public final class Exchange {
       return;
     }
     connection.memory().setWindow(request(), window());
-    if (admission != null) {
-      admission.awaitProgress();
-    }
+
     if (isReceivingBody() && !hasEnded) {
       connection.awaitBody();
     }
@@ -320,7 +302,7 @@ public final class Exchange {
 
   /** It grows as in TCP's slow start, so that a stream that has to wait has little under way. */
   private int window() {
-    if (admission != null && !isReceivingBody() && admission.holdsUpOthers()) {
+    if (admission != null && !isReceivingBody() && work().waiting() > 0) {
       return admission.hasArrived() ? 0 : DEFAULT_WINDOW_SIZE; // the next message needs a new turn
     }
     return Math.clamp(
@@ -335,21 +317,21 @@ public final class Exchange {
   }
 
   /** Ends its turn or its wait: the body or a message has been stored, or given up. */
-  public void endTurn() {
+  public void endAdmission() {
     if (admission != null) {
-      boolean isShort = admission.end();
+      admission.end();
       admission = null;
-      connection.memory().setWindow(request(), isShort ? DEFAULT_WINDOW_SIZE : window());
+      connection
+          .memory()
+          .setWindow(request(), work().waiting() > 0 ? DEFAULT_WINDOW_SIZE : window());
     }
   }
 
-  /** As {@link #requireRoom}, for an array that may come from the pool. */
-  public void requireBuffer(long length) {
-    long missing = BufferPool.has(length) ? 0 : length;
-    if (missing >= BufferPool.POOLED_MIN && missing < Reclaimer.LARGE_BYTES && Heap.isShort()) {
-      boolean unused = makeRoom(Reclaimer.LARGE_BYTES); // many short ones would use up the reserve
+  /** Records that the buffer of the admitted body or message has grown by this many bytes. */
+  public void allocated(long bytes) {
+    if (admission != null) {
+      admission.allocated(bytes);
     }
-    requireRoom(missing);
   }
 
   // ---- commands
@@ -369,19 +351,7 @@ public final class Exchange {
         .call(commands.array(), commands.length())
         .whenComplete(
             (replies, failure) ->
-                connection.execute(
-                    () -> {
-                      lease = session.takeLease();
-                      finish(commands, replies, failure, isConverted, then);
-                      takeLease().run(); // unless a large response has taken it
-                    }));
-  }
-
-  /** Returns what ends the lease, if there is one. */
-  private Runnable takeLease() {
-    LargeReplies.Lease taken = lease;
-    lease = null;
-    return taken == null ? () -> {} : taken::release;
+                connection.execute(() -> finish(commands, replies, failure, isConverted, then)));
   }
 
   private void finish(
@@ -404,9 +374,9 @@ public final class Exchange {
           // Counted while they are converted, unless sending has ended that already.
           int counted = replies.length() > PROGRESS_BYTES ? replies.length() : 0;
           holdInput(counted);
-          try {
-            requireRoomForResponse(
-                isConverted && !BufferPool.has(replies.length()) ? replies.length() : 0);
+          try (Reservation converted = work().reservation(Part.HTTP)) {
+            // They may hold what has been popped, and are not refused for a copy.
+            converted.add(isConverted ? counted : 0);
             then.accept(replies);
           } finally {
             replies.release();
@@ -436,13 +406,6 @@ public final class Exchange {
   }
 
   // ---- the response
-
-  /** A buffer for which a full cache makes room as it grows, up to the clients' allowance. */
-  public OutputBuffer responseBuffer(long capacity) {
-    return new OutputBuffer(
-        capacity,
-        bytes -> bytes < backend.context().budget().allowanceMax() && makeRoomForResponse(bytes));
-  }
 
   public void respond(int status, String contentType, Buffer body) {
     send(body, head(status, contentType)::end);
@@ -505,19 +468,12 @@ public final class Exchange {
 
   private void send(Buffer bytes, int length, Function<Buffer, Future<Void>> sender) {
     ConnectionMemory memory = connection.memory();
-    endTurn();
+    endAdmission();
     holdInput(-inputBytes);
     if (length > PROGRESS_BYTES) {
       memory.addOutput(length); // this may close the client, which saves Netty's copy
       if (!memory.isCutOff()) {
-        Runnable release = takeLease();
-        sender
-            .apply(bytes)
-            .onComplete(
-                any -> {
-                  memory.addOutput(-length);
-                  release.run();
-                });
+        sender.apply(bytes).onComplete(any -> memory.addOutput(-length));
       }
       return;
     }

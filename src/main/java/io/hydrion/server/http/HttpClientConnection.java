@@ -7,8 +7,6 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.RequestIds;
 import io.hydrion.execution.Worker;
-import io.hydrion.execution.eviction.LargeRequests;
-import io.hydrion.memory.Heap;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.resp.SessionAddresses;
@@ -135,7 +133,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
-    channel.config().setRecvByteBufAllocator(new LimitedReadAllocator(this::readBytesMax));
+
     if (refusal != null) { // no limit counts it, so it must not stay
       var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
     }
@@ -152,12 +150,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
-  }
-
-  private int readBytesMax() {
-    return backend.reclaimer().largeRequests().isCrowded() && memory().mayPauseSoon()
-        ? LargeRequests.PEEK_BYTES
-        : Integer.MAX_VALUE;
   }
 
   /** The names of users in the client's certificate. */
@@ -222,7 +214,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     boolean isIdle =
         deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
     Session.Halt halt =
-        current == null || current.awaitsServer() ? Session.Halt.NONE : current.session().halt();
+        current == null || current.session().awaitsDisk()
+            ? Session.Halt.NONE
+            : current.session().halt();
     if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
       ctx.close();
     } else if (isIdle && begun == begunBefore) {
@@ -253,24 +247,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   ConnectionMemory memory() {
     return requireNonNull(memory);
-  }
-
-  /** See {@link Exchange#makeRoom}. */
-  boolean makeRoom(long bytes) {
-    Worker own = requireNonNull(worker);
-    // A command of this loop may have caused the call. Then nothing can be evicted.
-    return own.current() != null
-        ? Heap.hasRoomFor(bytes)
-        : memory()
-            .withoutStalling(() -> backend.reclaimer().makeRoomForRequest(own, null, bytes, 0));
-  }
-
-  /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */
-  boolean makeRoomForResponse(long bytes) {
-    Worker own = requireNonNull(worker);
-    return own.current() != null
-        ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomForReply(own, bytes, false);
   }
 
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */

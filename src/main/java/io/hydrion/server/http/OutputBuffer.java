@@ -1,6 +1,8 @@
 package io.hydrion.server.http;
 
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
@@ -15,7 +17,6 @@ import java.lang.ref.WeakReference;
 import java.util.Base64;
 import java.util.Objects;
 import java.util.function.Function;
-import java.util.function.LongPredicate;
 
 /** A growable byte buffer for writing JSON and RESP. */
 public final class OutputBuffer {
@@ -30,28 +31,17 @@ public final class OutputBuffer {
   /** A longer array grows by half: mostly it lacks only the room for some escapes. */
   private static final int DOUBLED_MAX = 1 << 20;
 
-  private static final LongPredicate NO_ROOM = wanted -> false;
-
-  private final LongPredicate makeRoom;
   private byte[] bytes;
   private int length;
 
-  public OutputBuffer(int capacity) {
-    this(capacity, NO_ROOM);
-  }
-
-  /**
-   * @param makeRoom frees so many bytes of a full heap; false if it cannot
-   */
-  OutputBuffer(long capacity, LongPredicate makeRoom) {
+  public OutputBuffer(long capacity) {
     bytes = Bytes.EMPTY;
-    this.makeRoom = makeRoom;
     reserve(capacity);
   }
 
   /** Takes over an array whose first bytes have been written. */
   OutputBuffer(byte[] array, int length) {
-    makeRoom = NO_ROOM;
+
     bytes = array;
     this.length = length;
   }
@@ -119,7 +109,7 @@ public final class OutputBuffer {
   }
 
   public byte[] toBytes() {
-    byte[] copy = BufferPool.tryAllocate(length);
+    byte[] copy = Heap.tryBytes(length);
     if (copy == null) {
       throw outOfMemory();
     }
@@ -150,9 +140,7 @@ public final class OutputBuffer {
       throw outOfMemory();
     }
     byte[] grown = BufferPool.tryTake((int) wanted);
-    if (grown == null && makeRoom.test(wanted)) {
-      grown = BufferPool.tryTake((int) wanted);
-    }
+
     if (grown == null) {
       throw outOfMemory();
     }
@@ -161,9 +149,9 @@ public final class OutputBuffer {
     bytes = grown;
   }
 
-  /** The error for a request or a response that the heap has no room for. */
+  /** The error for a request or a response that there is no memory for. */
   public static HttpException outOfMemory() {
-    return new HttpException(503, "OOM no memory for a message of this size");
+    return new HttpException(503, NoMemoryException.WORK_ERROR);
   }
 
   public OutputBuffer add(char ascii) {

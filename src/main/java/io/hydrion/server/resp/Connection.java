@@ -9,6 +9,7 @@ import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Span;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
@@ -35,12 +36,13 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.unix.UnixChannel;
-import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -51,7 +53,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /*
    * A read is copied once, from Netty's buffer into the loop's scratch array, and parsed and run
    * there. Only an incomplete command at its end moves to the QueryBuffer,
-   * which then takes further reads until the command is complete.
+   * which then takes further reads until the command is complete. A large argument is read
+   * straight into a span, and a large string is sent straight from the store.
    *
    * If a client's commands have run for long, or have produced large replies, the rest of its input
    * waits for the loop's next round, and nothing is read from it until then: so one client's
@@ -71,6 +74,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** A large value is sent in pieces of this size, which stay in the processor's cache. */
   private static final int PIECE_BYTES = 256 * 1024;
+
+  /** What a piece takes that refers to a stored value. */
+  private static final int PIECE_OVERHEAD = 256;
 
   /** Short messages are sent in buffers of up to this size. */
   private static final int BATCH_BYTES = 16 * 1024;
@@ -94,6 +100,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private final MessageQueue messages = new MessageQueue();
   private final AtomicBoolean scheduled = new AtomicBoolean();
   private final QueryBuffer input;
+
+  /** The part of the unsent replies that lies in the store, and costs nothing while it does. */
+  private final AtomicLong sharedBytes = new AtomicLong();
+
   private long turnReplies;
 
   /** Commands have been received that run in the loop's next round. */
@@ -155,7 +165,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       session.cluster().setDirect(proxyPort == 0 || !addresses.local().endsWith(":" + proxyPort));
     }
     backend.admission().begin(session);
-    input = new QueryBuffer(backend, loop.worker, session, channel, this::readOn);
+    input = new QueryBuffer(backend.context(), session, channel, this::readOn);
   }
 
   /** Creates a connection whose client is counted until the channel becomes inactive. */
@@ -251,32 +261,33 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
     loop.worker.stats().reads++;
+    boolean isInArgument = input.isInArgument();
     try {
-      if (session.isClosing() || !receive(in, n)) {
+      if (isInArgument) {
+        input.fillArgument(in);
+      }
+      if (session.isClosing() || (in.isReadable() && !receive(in, in.readableBytes()))) {
         return;
       }
     } finally {
       in.release();
     }
-    input.endRead(n);
+    session.buffers().queryBytes = input.receivedBytes();
+    input.endRead(n, isInArgument);
     checkQueryBuffer();
   }
 
   /** Runs the commands of a read, and keeps the rest; false when the client has been closed. */
   private boolean receive(ByteBuf in, int n) {
-    if (input.isSkipping()) {
-      return skip(in, n);
-    } else if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
+    if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
       // Nothing is pending, so nothing is unfinished either.
       byte[] scratch = loop.scratch(n);
       in.getBytes(in.readerIndex(), scratch, 0, n);
       int rest = n - run(scratch, 0, n);
       if (rest > 0 && !session.isClosing() && !input.append(in, rest)) {
         return false;
-      } else if (input.isSkipping()) {
-        return skip(in, rest);
       }
-      session.buffers().queryBytes = input.length();
+      input.prepare();
       if (unfinished) {
         continueLater();
       }
@@ -287,21 +298,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     if (session.isCutOff()) {
       return false;
-    } else if (input.isSkipping()) {
-      return skip(in, n);
     }
     runPending();
     return true;
-  }
-
-  private boolean skip(ByteBuf in, int count) {
-    session.buffers().queryBytes = 0;
-    ByteBuf next = input.skip(in, count);
-    try {
-      return next == null || receive(next, next.readableBytes());
-    } finally {
-      ReferenceCountUtil.release(next);
-    }
   }
 
   /** Runs pending commands, unless they have to wait for the loop's next round. */
@@ -312,7 +311,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         continueLater();
       }
     }
-    session.buffers().queryBytes = input.length();
+    input.prepare();
+    session.buffers().queryBytes = input.receivedBytes();
   }
 
   private void continueLater() {
@@ -406,15 +406,20 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** Declines when the reply may still have to be replaced by an error. */
   @Override
-  public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+  public boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
     if (!loop.worker.mayReplyDirectly() || isReplica || isExpecting()) {
       return false;
     }
     write(bytes, length);
+    int valueLength = value.remaining();
+    boolean isShared = span != null && SpanByteBuf.canWrap(span);
     for (int done = 0; done < valueLength && !session.isCutOff(); done += PIECE_BYTES) {
-      int n = Math.min(PIECE_BYTES, valueLength - done);
-      ByteBuf piece = channel.alloc().directBuffer(n).writeBytes(value, offset + done, n);
-      if (done + n < valueLength || isExpecting()) {
+      ByteBuffer range = value.slice(done, Math.min(PIECE_BYTES, valueLength - done));
+      ByteBuf piece =
+          span != null && isShared
+              ? share(span, range)
+              : channel.alloc().directBuffer(range.remaining()).writeBytes(range);
+      if ((!isShared && done + PIECE_BYTES < valueLength) || isExpecting()) {
         write(piece, channel.voidPromise());
       } else { // checked and sent together with the line end that follows
         enqueue(piece, channel.voidPromise());
@@ -422,6 +427,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     countReplies((long) length + valueLength);
     return true;
+  }
+
+  private ByteBuf share(Span span, ByteBuffer range) {
+    long bytes = range.remaining() - PIECE_OVERHEAD;
+    sharedBytes.addAndGet(bytes);
+    return new SpanByteBuf(span, range, () -> sharedBytes.addAndGet(-bytes));
   }
 
   private void countReplies(long bytes) {
@@ -572,9 +583,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       current.fill(item, wrap(reply), this::writeNow);
       loop.sendLater(this, channel.eventLoop());
       if (current.isEmpty()) {
-        if (input.length() == 0) {
-          input.endRequest();
-        }
+
         closeIfEnded();
       }
     }
@@ -698,7 +707,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private void checkQueryBuffer() {
     int waiting = input.length();
-    if (waiting + session.queuedBytes() > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
+    if (input.receivedBytes() + session.queuedBytes()
+        > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.context().sessions().countClosedForInput();
       session.cutOff();
@@ -921,7 +931,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     execute(
         () -> {
           if (session.resume()) {
-            input.endRequest();
+
             runPending();
             flush();
             if (session.halt() == Session.Halt.NONE) {
@@ -946,7 +956,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public long chargedBytes() {
-    return Math.max(0, pendingBytes() - messages.bytesOfOthers());
+    return Math.max(0, pendingBytes() - messages.bytesOfOthers() - sharedBytes.get());
   }
 
   @Override

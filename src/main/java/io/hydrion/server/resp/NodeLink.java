@@ -12,6 +12,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.execution.DirectReclaim;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Replies;
 import io.hydrion.server.Backend;
@@ -384,12 +385,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private byte @Nullable [] allocate(int bytes, boolean isPooled) {
-    if (isPooled && BufferPool.reuse(bytes, BufferPool.tightMax(bytes)) instanceof byte[] idle) {
-      return idle;
-    } else if (bytes > KEPT_MAX) {
-      boolean unused = reclaimer.makeRoomOnHeap(worker, bytes); // the reserve may still do
-    }
-    return isPooled ? BufferPool.tryTakeTight(bytes) : BufferPool.tryAllocate(bytes);
+
+    return isPooled ? BufferPool.tryTakeTight(bytes) : Heap.tryBytes(bytes);
   }
 
   /** Passes a reply on; false if nobody has asked, or there is no memory. */

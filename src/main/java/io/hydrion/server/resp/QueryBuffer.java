@@ -1,26 +1,28 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.execution.Worker;
-import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
-import io.hydrion.server.Backend;
-import io.hydrion.session.ClientMemory;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Span;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.memory.WorkMemory.Decision;
+import io.hydrion.protocol.LargeArgument;
+import io.hydrion.protocol.RespDecoder;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a client has sent and has not been run yet. It stops reading from the socket while {@link
- * LargeRequests} has no memory for the request. Belongs to the connection's event loop.
+ * What a client has sent and has not been run yet: an array, and a span for each large argument. It
+ * stops reading from the socket while a large request waits for {@link WorkMemory}. A transaction
+ * is one request. Belongs to the connection's event loop.
  */
-final class QueryBuffer implements LargeRequests.Sender {
+final class QueryBuffer {
   private static final Logger LOG = LogManager.getLogger(QueryBuffer.class);
 
   /** A shorter array is kept when it is empty. */
@@ -29,40 +31,48 @@ final class QueryBuffer implements LargeRequests.Sender {
   private static final int LENGTH_MIN = 1024;
   private static final int LENGTH_MAX = Integer.MAX_VALUE - 128;
 
-  private final Backend backend;
-  private final Worker worker;
+  /** The most room before a large argument, for the head and the key of its record. */
+  private static final int HEAD_MAX = 1024;
+
+  /** Room after it, so that the end of its command needs no read of its own. */
+  private static final int TAIL_BYTES = 64;
+
+  private final ServerContext context;
   private final Session session;
+  private final RespDecoder decoder;
   private final Channel channel;
   private final Runnable readOn;
-  private final ReadAllocator reads;
+  private final ReadAllocator reads = new ReadAllocator(this);
   private byte[] array = Bytes.EMPTY;
   private int from;
   private int to;
 
-  /** How much of a dropped argument is still to come. */
-  private long skippedBytes;
+  /** The large argument that is arriving; null also while one is being dropped. */
+  private @Nullable LargeArgument argument;
 
-  /** Whether {@link LargeRequests} may know of the current request. */
-  private boolean hasAsked;
+  private int missingBytes;
 
+  /** The length of the current command's large arguments. */
+  private long detachedBytes;
+
+  /** Null until the first large request. */
+  private WorkMemory.@Nullable Admission admission;
+
+  /** How long the request may get, besides large arguments, before it has to ask again. */
+  private long admittedBytes;
+
+  private boolean isLarge;
   private boolean isWaiting;
-
-  /** Whether it has waited for so long that it need not ask again. */
-  private boolean isExempt;
-
-  /** How much has arrived since the request was last found not to have stalled. */
-  private int progressBytes;
 
   /**
    * @param readOn runs on the event loop when the request may go on
    */
-  QueryBuffer(Backend backend, Worker worker, Session session, Channel channel, Runnable readOn) {
-    this.backend = backend;
-    this.worker = worker;
+  QueryBuffer(ServerContext context, Session session, Channel channel, Runnable readOn) {
+    this.context = context;
     this.session = session;
     this.channel = channel;
     this.readOn = readOn;
-    reads = new ReadAllocator(this::isInCrowd);
+    decoder = session.decoder();
     channel.config().setRecvByteBufAllocator(reads);
   }
 
@@ -78,8 +88,14 @@ final class QueryBuffer implements LargeRequests.Sender {
     return to;
   }
 
+  /** How many bytes are in the array. */
   int length() {
     return to - from;
+  }
+
+  /** The same with what has arrived of large arguments. */
+  long receivedBytes() {
+    return length() + Math.max(0, detachedBytes - missingBytes);
   }
 
   /** Whether nothing may be read until there is memory for the request. */
@@ -87,133 +103,193 @@ final class QueryBuffer implements LargeRequests.Sender {
     return isWaiting;
   }
 
-  /**
-   * Adds the last bytes of a read, unless it begins {@linkplain #isSkipping skipping}; false when
-   * the client has been closed instead.
-   */
+  int awaitedLength() {
+    return decoder.awaitedLength();
+  }
+
+  /** Whether the next bytes belong to a large argument. */
+  boolean isInArgument() {
+    return missingBytes > 0;
+  }
+
+  // ---- receiving
+
+  /** The rest of the large argument for the next read to fill; null if that needs a buffer. */
+  @Nullable ByteBuf lendArgument() {
+    LargeArgument large = argument;
+    if (large == null || !SpanByteBuf.canWrap(large.span()) || session.output().isEncrypted()) {
+      return null;
+    }
+    int at = large.offset() + large.bytes().capacity() - missingBytes;
+    int length = Math.min(missingBytes, ReadAllocator.TURN_BYTES) + TAIL_BYTES;
+    return new SpanByteBuf(large.span(), large.span().buffer().slice(at, length), () -> {}).clear();
+  }
+
+  /** Takes the start of a read, as far as it belongs to a large argument. */
+  void fillArgument(ByteBuf read) {
+    int count = Math.min(missingBytes, read.readableBytes());
+    if (argument == null || read instanceof SpanByteBuf) {
+      read.skipBytes(count);
+    } else {
+      read.readBytes(argument.bytes().slice(argument.bytes().capacity() - missingBytes, count));
+    }
+    missingBytes -= count;
+    if (missingBytes == 0) {
+      argument = null;
+    }
+  }
+
+  /** Adds the last bytes of a read to the array; false when the client has been closed instead. */
   boolean append(ByteBuf read, int count) {
-    if (array.length - to < count && !makeRoom(count)) {
-      return !session.isCutOff() && dropCommand();
+    if (array.length - to < count && !grow(count)) {
+      return false;
     }
     read.getBytes(read.writerIndex() - count, array, to, count);
     to += count;
     return true;
   }
 
-  /** Whether an argument that has found no room is still arriving. */
-  boolean isSkipping() {
-    return skippedBytes > 0;
-  }
-
-  /**
-   * Lets a command that has no room get an error; false when the client has been closed instead.
-   */
-  private boolean dropCommand() {
-    long declared = session.decoder().declaredLength();
-    long missing = declared - length();
-    // A short one may be MULTI or SELECT, on which the commands behind it rely.
-    if (declared < LargeRequests.MEDIUM_BYTES
-        || missing <= 0
-        || session.peer() != Session.Peer.CLIENT) {
-      LOG.warn("Closing client {}: no room for its query buffer", session.address());
-      session.cutOff();
-      channel.close();
-      return false;
+  /** Records a read whose commands have run. */
+  void endRead(int count, boolean wasInArgument) {
+    reads.record(count, wasInArgument || isInArgument());
+    if (isLarge) {
+      session.buffers().receivedBytes += count;
     }
-    skippedBytes = missing;
-    from = to;
-    replace(Bytes.EMPTY);
-    session.buffers().queryCapacity = 0;
-    return true;
-  }
-
-  /**
-   * Skips the last bytes of a read. The error comes only after the whole argument: some clients
-   * fail on a reply to what they are still sending.
-   *
-   * @return the input to go on with, which the caller releases; null until the argument has ended
-   */
-  @Nullable ByteBuf skip(ByteBuf read, int count) {
-    skippedBytes -= count;
-    if (isSkipping()) {
-      return null;
-    }
-    int rest = (int) -skippedBytes;
-    return Unpooled.wrappedBuffer(
-        Unpooled.wrappedBuffer(session.decoder().dropCommand()),
-        read.retainedSlice(read.writerIndex() - rest, rest));
   }
 
   /** Drops the bytes before an offset in the array: their commands have run. */
   void consume(int upTo) {
     boolean hasRun = upTo > from;
     from = upTo;
-    if (hasRun && !isStillRunning()) {
-      endRequest();
-    }
     if (from == to) {
       from = 0;
       to = 0;
-      if (array.length >= KEPT_MAX || isInCrowd()) {
+      if (array.length >= KEPT_MAX) {
         replace(Bytes.EMPTY);
-        session.buffers().queryCapacity = 0;
       }
     }
-  }
-
-  /** Prepares the next read, after the commands of one with this many bytes have run. */
-  void endRead(int count) {
-    long declared = session.decoder().declaredLength();
-    reads.record(count, declared, Math.min(declared + from, array.length) - to);
-    if (hasAsked && (progressBytes += count) >= LargeRequests.PROGRESS_BYTES) {
-      awaitProgress();
-    }
-    if (session.queuedBytes() > 0) { // a transaction is one request
-      boolean unused = isAdmitted(Math.max(declared, length()));
-    } else if (from == to && !isStillRunning()) {
-      endRequest();
+    if (hasRun && isLarge) {
+      detachedBytes = 0;
+      count();
+      endRequestIfDone();
     }
   }
 
-  /** Whether another thread or node has the request. The connection then ends it. */
-  private boolean isStillRunning() {
-    return session.isServedInBackground()
-        || (hasAsked && session.cluster().heldBytes() >= LargeRequests.MEDIUM_BYTES);
-  }
+  // ---- memory
 
-  /** Lets other requests have their turn, and the array if they need it. */
-  void endRequest() {
-    if (!hasAsked || session.queuedBytes() > 0) {
+  /** Asks for the memory that the incomplete request needs next, once the input has been parsed. */
+  void prepare() {
+    if (isWaiting || isInArgument() || session.isClosing()) {
       return;
     }
-    boolean isShort = backend.reclaimer().largeRequests().leave(this);
-    reads.setExact(isShort);
-    if (isShort && length() < array.length / 2) {
-      replace(new byte[length()]);
-      session.buffers().queryCapacity = length();
+    long held = (decoder.isWithinCommand() ? length() : 0) + session.queuedBytes();
+    if (awaitsLargeArgument()) {
+      ask(decoder.hasDropped() ? 0 : awaitedLength());
+    } else if (held > Math.max(admittedBytes, WorkMemory.LARGE_BYTES)) {
+      admittedBytes = held + held / 2;
+      ask(held / 2);
+    } else if (isLarge && held == 0 && !decoder.hasDetached()) {
+      endRequestIfDone();
     }
-    hasAsked = from < to;
-    isExempt = false;
-    awaitProgress();
   }
 
-  /** Gives the client more time for its request, which does not count while it has to wait. */
-  private void awaitProgress() {
-    progressBytes = 0;
-    session.buffers().stallsAtMillis =
-        hasAsked && !isWaiting
-            ? backend.context().clock().monotonicMillis() + LargeRequests.PATIENCE_MILLIS
-            : Long.MAX_VALUE;
+  private boolean awaitsLargeArgument() {
+    int length = awaitedLength();
+    return length >= WorkMemory.LARGE_BYTES && length() - decoder.awaitedOffset() < length;
+  }
+
+  private void ask(long bytes) {
+    WorkMemory.Admission place = admission;
+    if (place == null) {
+      place = context.budget().work().admission(Part.CLIENTS, this::resume);
+      admission = place;
+    }
+    isLarge = true;
+    place.granted().add(-place.granted().bytes()); // what it has been granted is in use by now
+    proceed(bytes == 0 ? Decision.REFUSED : place.request(bytes), place);
+  }
+
+  private void resume(Decision decision) {
+    session
+        .output()
+        .execute(
+            () -> {
+              if (isWaiting && admission != null) {
+                proceed(decision, admission);
+                readOn.run();
+              }
+            });
+  }
+
+  private void proceed(Decision decision, WorkMemory.Admission place) {
+    isWaiting = decision == Decision.WAITING;
+    session.buffers().awaitsInput = !isWaiting;
+    if (isWaiting) {
+      channel.config().setAutoRead(false);
+    } else if (awaitsLargeArgument()) {
+      beginArgument(decision == Decision.ADMITTED);
+      place.granted().close(); // it counts as the client's now
+    } else if (decision
+        == Decision.REFUSED) { // its commands cannot be told apart from what follows
+      LOG.warn("Closing client {}: work-memory has no room for its request", session.address());
+      session.output().send(Bytes.of("-" + NoMemoryException.WORK_ERROR + "\r\n"));
+      session.output().close(true);
+    }
+  }
+
+  /** Moves the incomplete argument to a span, or drops it, so that its command gets an error. */
+  private void beginArgument(boolean isAdmitted) {
+    int length = awaitedLength();
+    int start = from + decoder.awaitedOffset();
+    int head = Math.min(decoder.awaitedOffset() + 2 * Long.BYTES, HEAD_MAX);
+    long bytes = (long) head + length + TAIL_BYTES;
+    Span span =
+        isAdmitted && bytes <= Integer.MAX_VALUE
+            ? context.keyspace().slabs().tryAllocateArgument((int) bytes)
+            : null;
+    if (span != null) {
+      int offset = span.offset() + head;
+      argument = new LargeArgument(span, offset, span.buffer().slice(offset, length));
+      argument.bytes().put(0, array, start, to - start);
+      detachedBytes += length;
+    }
+    decoder.detach(argument);
+    missingBytes = length - (to - start);
+    to = start;
+    count();
+  }
+
+  private void endRequestIfDone() {
+    if (admission != null && session.queuedBytes() == 0) {
+      boolean wasWaiting = isWaiting;
+      isLarge = false;
+      isWaiting = false;
+      admittedBytes = 0;
+      session.buffers().awaitsInput = false;
+      admission.end();
+      if (wasWaiting) {
+        session.output().execute(readOn);
+      }
+    }
   }
 
   /** Releases everything: the connection has ended. */
   void close() {
     from = to;
+    detachedBytes = 0;
+    missingBytes = 0;
+    argument = null;
+    isWaiting = false;
     replace(Bytes.EMPTY);
-    session.buffers().queryCapacity = 0;
-    if (hasAsked) {
-      boolean unused = backend.reclaimer().largeRequests().leave(this);
+    decoder.releaseDetached();
+    if (admission != null) {
+      admission.end();
     }
+  }
+
+  private void count() {
+    session.buffers().queryCapacity = array.length + detachedBytes;
+    context.clientMemory().update(session);
   }
 
   /** Moves the bytes to the start of an array, which may be the same. */
@@ -222,121 +298,34 @@ final class QueryBuffer implements LargeRequests.Sender {
     if (target != array) {
       BufferPool.release(array);
       array = target;
+      session.buffers().queryCapacity = array.length + detachedBytes;
     }
     to -= from;
     from = 0;
   }
 
-  private boolean makeRoom(int more) {
-    boolean fits = array.length - length() >= more && from >= length();
-    byte[] target = fits ? array : newArray((long) length() + more);
-    if (target != null) {
-      replace(target);
-    }
-    return target != null;
-  }
-
-  /** An array for at least this many bytes; null without room, or if the client has been closed. */
-  private byte @Nullable [] newArray(long needed) {
-    ClientMemory clients = backend.context().clientMemory();
-    int size = Math.clamp(session.decoder().bufferLength(0, needed), LENGTH_MIN, LENGTH_MAX);
-    int whole = Math.clamp(session.decoder().declaredLength(), size, LENGTH_MAX);
-    // Netty reads on when a waiting client hangs up. That gets only the room that there is.
-    boolean hasHungUp = isWaiting && !session.output().isEncrypted();
-    if (!isAdmitted(Math.max(session.decoder().declaredLength(), needed)) && !hasHungUp) {
-      size = (int) Math.min(size, needed + needed / 8); // for what has been read already
-      whole = size;
-    }
-    boolean hasTurn = !isWaiting && whole >= LargeRequests.LARGE_BYTES;
-    boolean mayWait = !hasHungUp && (hasTurn || isExempt || !clients.isNearlyFull());
-    boolean mayEvict = mayWait && !isExempt;
-    // Nothing is allocated by a declared length, but an idle array of that length saves copies.
-    byte[] larger = BufferPool.reuse(whole);
-    boolean isWhole = larger != null;
-    larger = isWhole ? larger : BufferPool.reuse(size);
-    // No key is evicted for a request that will exceed the clients' allowance anyway.
-    if (larger == null && mayEvict && whole < backend.context().budget().allowanceMax()) {
-      boolean unused = backend.reclaimer().makeRoomOnHeap(worker, size);
-    }
-    // One that will not wait again counts in full, or its room would be promised to others too.
-    boolean isReserved = isExempt || (hasAsked && whole < LargeRequests.LARGE_BYTES);
-    session.buffers().queryCapacity = !isWhole && !isReserved ? size : whole;
-    clients.update(session);
-    if (session.isCutOff()) {
-      return null;
-    }
-    if (larger == null) {
-      larger = mayWait || Heap.hasReserveNowFor(size) ? allocate(size, mayEvict) : null;
-    }
-    if (larger == null && session.decoder().declaredLength() < LargeRequests.MEDIUM_BYTES) {
-      larger = Heap.tryBytesAsLastResort(size);
-    }
-    return larger == null || larger.length < needed ? null : larger;
-  }
-
-  private byte @Nullable [] allocate(int size, boolean mayEvict) {
-    byte[] taken = BufferPool.tryTake(size);
-    boolean triesAgain = // short arrays are not checked in advance
-        taken == null
-            && mayEvict
-            && size < SlabAllocator.SMALL_MAX
-            && backend.reclaimer().makeRoomOnHeap(worker, SlabAllocator.SMALL_MAX);
-    return triesAgain ? BufferPool.tryTake(size) : taken;
-  }
-
-  private boolean isInCrowd() {
-    return backend.reclaimer().largeRequests().isCrowded() && session.peer() == Session.Peer.CLIENT;
-  }
-
-  /** Whether there is memory for a command this long; if not, nothing is read until there is. */
-  private boolean isAdmitted(long commandBytes) {
-    long bytes = commandBytes + session.queuedBytes();
-    if (isInCrowd()) { // one with many short arguments would wait only once it holds much
-      bytes =
-          Math.max(
-              bytes, Math.min(session.decoder().estimatedLength(), LargeRequests.LARGE_BYTES - 1));
-    }
-    boolean isLogin = bytes < LargeRequests.MEDIUM_BYTES && session.pendingLogin() != null;
-    if (isExempt || isLogin || !backend.reclaimer().largeRequests().mayHaveToWait(bytes)) {
+  private boolean grow(int more) {
+    if (array.length - length() >= more && from >= length()) {
+      replace(array);
       return true;
     }
-    boolean isFirst = !hasAsked;
-    hasAsked = true;
-    boolean isAdmitted = backend.reclaimer().largeRequests().admits(this, bytes);
-    if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
-      reads.setExact(true); // it asks again when its array is full
+    long needed = (long) length() + more;
+    // Most of a large argument will not get here.
+    long wanted =
+        awaitedLength() >= WorkMemory.LARGE_BYTES
+            ? needed + needed / 4
+            : decoder.bufferLength(0, needed);
+    int size = Math.clamp(wanted, LENGTH_MIN, LENGTH_MAX);
+    session.buffers().queryCapacity = size + detachedBytes;
+    context.clientMemory().update(session);
+    byte[] larger = session.isCutOff() || size < needed ? null : BufferPool.tryTake(size);
+    if (larger != null) {
+      replace(larger);
+    } else if (!session.isCutOff()) {
+      LOG.warn("Closing client {}: no memory for its query buffer", session.address());
+      session.cutOff();
+      channel.close();
     }
-    if (!isAdmitted) {
-      isWaiting = true;
-      channel.config().setAutoRead(false);
-    }
-    if (isFirst || !isAdmitted) {
-      awaitProgress();
-    }
-    return isAdmitted;
-  }
-
-  @Override
-  public Session session() {
-    return session;
-  }
-
-  @Override
-  public void resume(boolean exempts) {
-    session
-        .output()
-        .execute(
-            () -> {
-              isWaiting = false;
-              isExempt = exempts && hasAsked;
-              if (isExempt) { // it asks no more, so its room must not be promised again
-                long declared = session.decoder().declaredLength();
-                session.buffers().queryCapacity =
-                    Math.max(session.buffers().queryCapacity, declared);
-                backend.context().clientMemory().update(session);
-              }
-              awaitProgress();
-              readOn.run();
-            });
+    return larger != null;
   }
 }

@@ -19,9 +19,6 @@ final class ReplyQueue {
   /** A client has to wait when so many of its replies, or groups of them, do. */
   private static final int PLACES_MAX = 1024;
 
-  /** Refused replies are copied, and those among them that stay go through an array that grows. */
-  private static final int REFUSAL_COPIES = 4;
-
   /** A reply, or its place while it is still to come. */
   static final class Item {
     private @Nullable ByteBuf reply;
@@ -123,8 +120,7 @@ final class ReplyQueue {
         if (!isConfirmed) {
           byte[] errors =
               Heap.tryAllocate(
-                  (long) REFUSAL_COPIES * replies.readableBytes(),
-                  true,
+                  4L * replies.readableBytes(), // a copy, and an array that grows
                   () -> why.refuse(ByteBufUtil.getBytes(replies)));
           if (errors == null) {
             return false;

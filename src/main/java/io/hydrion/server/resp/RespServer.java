@@ -47,7 +47,6 @@ import io.netty.channel.unix.DomainSocketAddress;
 import io.netty.channel.unix.DomainSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
-import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
@@ -96,7 +95,6 @@ public final class RespServer implements AutoCloseable {
     this.backend = backend;
     settings = backend.settings();
     transport = Transports.of(settings.get(TRANSPORT));
-    backend.context().clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
     int threads = settings.ioThreads();
     loops =
         new MultiThreadIoEventLoopGroup(

@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.Fragmentation;
 import io.hydrion.memory.Fragmentation.Effort;
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The memory of one partition, or of one large value of it: blocks with 32-bit addresses. A block's
- * array and offset are valid until it is freed or the shard's lock, which guards the arena, is
+ * buffer and offset are valid until it is freed or the shard's lock, which guards the arena, is
  * released.
  */
 public final class Arena {
@@ -27,11 +29,10 @@ public final class Arena {
    * the server's SlabAllocator, and go back to it when they are empty. They grow with the arena, so
    * that a small one wastes little. A large block has a chunk to itself.
    *
-   * Defragmentation has two levels. A whole chunk moves to another slab by a change to the tables
-   * here. Blocks move out of sparse chunks by `relocate`, which their owner has to call, since only
+   * Blocks move out of sparse chunks by `relocate`, which their owner has to call, since only
    * it knows where their addresses are stored.
    *
-   * While an image needs a chunk, its array is null in the table: access then goes through the
+   * While an image needs a chunk, its buffer is null in the table: access then goes through the
    * image, which first saves what it needs.
    */
   private static final int CHUNK_SHIFT = 17;
@@ -42,19 +43,22 @@ public final class Arena {
   private static final int CHUNK_SMALL = 16 << 10;
   private static final int CHUNK_USUAL = 256 << 10;
   private static final int CHUNK_LARGE = 1 << 20;
-  private static final int DEDICATED_MIN = 32 << 10;
+  private static final int DEDICATED_MIN = 64 << 10;
 
-  /** The largest block, in bytes: nearly the maximum length of an array. */
-  public static final int BLOCK_MAX = Integer.MAX_VALUE - 127;
+  /** Others refer only to blocks of at least this many bytes, and no shorter one is adopted. */
+  public static final int SHARED_MIN = 48 << 10;
+
+  /** The largest block, in bytes. */
+  public static final int BLOCK_MAX = SlabAllocator.SPAN_MAX;
 
   private final SlabAllocator slabs;
   private final FreeLists free = new FreeLists(this);
   private final IntArrayList unusedIndexes = new IntArrayList();
   private final Fragmentation fragmentation = new Fragmentation();
 
-  // By index. The array and base of each chunk are repeated, to save a cache miss per access.
+  // By index. The buffer and base of each chunk are repeated, to save a cache miss per access.
   private @Nullable ArenaChunk[] chunks = new ArenaChunk[2];
-  private byte[][] arrays = new byte[2][];
+  private ByteBuffer[] buffers = new ByteBuffer[2];
   private int[] bases = new int[2];
   private int indexes = 1;
 
@@ -85,12 +89,12 @@ public final class Arena {
   /** A read-only arena with these chunks, by index. */
   static Arena readOnly(SlabAllocator slabs, @Nullable Span[] spans) {
     Arena arena = new Arena(slabs, bytes -> {});
-    arena.arrays = new byte[spans.length][];
+    arena.buffers = new ByteBuffer[spans.length];
     arena.bases = new int[spans.length];
     for (int i = 0; i < spans.length; i++) {
       Span span = spans[i];
       if (span != null) {
-        arena.arrays[i] = span.array();
+        arena.buffers[i] = span.buffer();
         arena.bases[i] = span.offset();
       }
     }
@@ -122,13 +126,13 @@ public final class Arena {
 
   // ---- access
 
-  /** The array that contains a block. */
-  public byte[] chunk(int address) {
-    byte[] array = arrays[address >>> CHUNK_SHIFT];
-    return array != null ? array : imaged(address).array;
+  /** The buffer that contains a block. */
+  public ByteBuffer chunk(int address) {
+    ByteBuffer buffer = buffers[address >>> CHUNK_SHIFT];
+    return buffer != null ? buffer : imaged(address).buffer;
   }
 
-  /** The position of a block in its array. */
+  /** The position of a block in its buffer. */
   public int offset(int address) {
     int base = bases[address >>> CHUNK_SHIFT];
     return (base >= 0 ? base : imaged(address).base) + withinChunk(address);
@@ -139,13 +143,13 @@ public final class Arena {
   }
 
   /** As {@link #chunk} for readers without the lock, whose address may be outdated; may be null. */
-  public byte @Nullable [] chunkOrNull(int address) {
-    byte[][] all = arrays;
+  public @Nullable ByteBuffer chunkOrNull(int address) {
+    ByteBuffer[] all = buffers;
     int index = address >>> CHUNK_SHIFT;
     return index < all.length ? all[index] : null;
   }
 
-  /** As {@link #offset} for such readers: not negative, but possibly beyond the array's end. */
+  /** As {@link #offset} for such readers: not negative, but possibly beyond the buffer's end. */
   public int offsetOrAny(int address) {
     int[] all = bases;
     int index = address >>> CHUNK_SHIFT;
@@ -167,7 +171,7 @@ public final class Arena {
   /**
    * Returns the address of a block of at least this many bytes; its content is undefined.
    *
-   * @throws StoreFullException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no room for it; nothing has changed then
    */
   public int allocate(int bytes) {
     int size = blockBytes(bytes);
@@ -187,11 +191,33 @@ public final class Arena {
     return address;
   }
 
-  /** Records how many bytes of a block pass through a buffer when it is loaded from a snapshot. */
-  public void setBuffered(int address, long bytes) {
-    if (bytes > SlabAllocator.SMALL_MAX) {
-      chunkOf(address).span.needsToLoad(bytes + bytes / 4); // the buffer grows in steps
+  /**
+   * Makes the end of a span a block, with its content, and takes a reference to it. It may be
+   * shorter than {@link #blockBytes} says. Not for an arena that has images.
+   *
+   * @param offset where the block begins in the span's buffer
+   * @return its address; 0 when the arena cannot take the span
+   */
+  public int adopt(Span span, int offset, int bytes) {
+    if (offset < span.offset() || !isWorthAnIndex(bytes)) {
+      return 0;
     }
+    span.retain().setUse(Span.Use.DATA);
+    use(blockBytes(bytes));
+    return addChunk(span, offset - span.offset(), 0).address;
+  }
+
+  /** The span of a block that has one to itself; else null. */
+  public @Nullable Span spanOf(int address) {
+    ArenaChunk chunk = chunkOf(address);
+    return chunk.isDedicated() ? chunk.span : null;
+  }
+
+  /** Whether this many bytes of a block may change: they exist, and no reply refers to them. */
+  public boolean isWritable(int address, int bytes) {
+    return bytes < SHARED_MIN
+        || !(spanOf(address) instanceof Span span)
+        || (!span.isShared() && offset(address) + bytes <= span.offset() + span.length());
   }
 
   /** Frees a block that was allocated for this many bytes. Its content is lost at once. */
@@ -220,20 +246,20 @@ public final class Arena {
   /** Zeroes a range of a block that no longer holds data, if freed memory is to be zeroed. */
   public void wipe(int address, int from, int to) {
     if (slabs.isZeroing() && from < to) {
-      byte[] array = chunk(address);
+      ByteBuffer buffer = chunk(address);
       int at = offset(address);
-      Arrays.fill(array, at + from, at + to, (byte) 0);
+      Buffers.fill(buffer, at + from, at + to, (byte) 0);
     }
   }
 
   private void release(ArenaChunk chunk, int address, int size) {
     use(-size);
     if (!chunk.isDedicated()) {
-      byte[] array = chunk(address); // an image saves the block before the lists overwrite it
+      ByteBuffer buffer = chunk(address); // an image saves the block before the lists overwrite it
       if (slabs.isZeroing()) {
         wipe(address, 0, size);
       } else {
-        assert Heap.poison(array, offset(address), size);
+        assert SlabAllocator.poison(buffer, offset(address), size);
       }
       freeBytes += size;
       chunk.usedUnits -= size >> SizeClasses.UNIT_SHIFT;
@@ -252,9 +278,9 @@ public final class Arena {
     for (int i = 1; i < indexes; i++) {
       ArenaChunk chunk = chunks[i];
       if (chunk != null) {
-        chunk.span.release();
+        release(chunk.span);
         chunks[i] = null;
-        arrays[i] = null;
+        buffers[i] = null;
       }
     }
     indexes = 1;
@@ -270,21 +296,29 @@ public final class Arena {
 
   /** The size of the next shared chunk: about a sixteenth of the arena. */
   private int chunkBytes(int blockBytes) {
-    boolean isCrowded = indexes - unusedIndexes.size() > CHUNKS_MAX / 16;
-    int most = isCrowded || blockBytes > CHUNK_USUAL / 16 ? CHUNK_LARGE : CHUNK_USUAL;
+    int most =
+        indexes - unusedIndexes.size() > CHUNKS_MAX / 16 || blockBytes > CHUNK_USUAL / 16
+            ? CHUNK_LARGE
+            : CHUNK_USUAL;
     int least = Math.clamp(usedBytes, CHUNK_FIRST, CHUNK_SMALL);
-    return Integer.highestOneBit(Math.clamp(usedBytes / 16, least, most)) - Heap.ARRAY_HEADER;
+    return Integer.highestOneBit(Math.clamp(usedBytes / 16, least, most))
+        - SlabAllocator.ARRAY_HEADER;
+  }
+
+  /** Large blocks pack better in slabs than in chunks, but each takes one of the indexes. */
+  private boolean isWorthAnIndex(int blockBytes) {
+    int count = indexes - unusedIndexes.size();
+    return count < CHUNKS_MAX && blockBytes >= Math.max(DEDICATED_MIN, 32 * count);
   }
 
   private ArenaChunk addChunkFor(int blockBytes) {
     int count = indexes - unusedIndexes.size();
     if (count == CHUNKS_MAX) {
-      throw new StoreFullException("an arena has at most " + CHUNKS_MAX + " chunks");
+      throw new NoMemoryException("an arena has at most " + CHUNKS_MAX + " chunks");
     }
     int blockUnits = blockBytes >> SizeClasses.UNIT_SHIFT;
     int units = ArenaChunk.unitsIn(chunkBytes(blockBytes));
-    // Large blocks pack better in slabs than in chunks, but each takes an index.
-    if (blockUnits > units / 2 || blockBytes >= Math.max(DEDICATED_MIN, 128 * count)) {
+    if (blockUnits > units / 2 || isWorthAnIndex(blockBytes)) {
       return addChunk(blockBytes, 0);
     }
     if (blockUnits > units / 64) {
@@ -299,15 +333,19 @@ public final class Arena {
   private ArenaChunk addChunk(int bytes, int units) {
     Span span = slabs.tryAllocate(bytes);
     if (span == null) {
-      throw new StoreFullException(bytes);
+      throw NoMemoryException.forData(bytes);
     }
+    return addChunk(span, 0, units);
+  }
+
+  private ArenaChunk addChunk(Span span, int start, int units) {
     int index = unusedIndexes.isEmpty() ? indexes++ : unusedIndexes.popInt();
     if (index == chunks.length) {
       chunks = Arrays.copyOf(chunks, 2 * index);
       bases = Arrays.copyOf(bases, 2 * index);
-      arrays = Arrays.copyOf(arrays, 2 * index);
+      buffers = Arrays.copyOf(buffers, 2 * index);
     }
-    ArenaChunk chunk = new ArenaChunk(index << CHUNK_SHIFT, span, units);
+    ArenaChunk chunk = new ArenaChunk(index << CHUNK_SHIFT, span, start, units);
     chunks[index] = chunk;
     publish(chunk);
     reservedBytes += span.length();
@@ -315,7 +353,7 @@ public final class Arena {
   }
 
   private void publish(ArenaChunk chunk) {
-    arrays[chunk.address >>> CHUNK_SHIFT] = chunk.array;
+    buffers[chunk.address >>> CHUNK_SHIFT] = chunk.buffer;
     bases[chunk.address >>> CHUNK_SHIFT] = chunk.base;
   }
 
@@ -334,9 +372,16 @@ public final class Arena {
     freeBytes -= (long) chunk.units << SizeClasses.UNIT_SHIFT;
     reservedBytes -= chunk.span.length();
     chunks[index] = null;
-    arrays[index] = null;
+    buffers[index] = null;
     unusedIndexes.add(index);
-    chunk.span.release();
+    release(chunk.span);
+  }
+
+  private void release(Span span) {
+    if (span.isShared() && image == null) {
+      span.setUse(Span.Use.RETAINED);
+    }
+    span.release();
   }
 
   /** Moves a chunk to a new span; false when there is no room. */
@@ -351,25 +396,6 @@ public final class Arena {
   }
 
   // ---- defragmentation
-
-  /**
-   * Moves chunks out of slabs that are being evacuated.
-   *
-   * @return the index with which to continue; 0 at the end
-   */
-  public int moveChunks(int from, DefragStep step) {
-    for (int i = from; i < indexes; i++) {
-      ArenaChunk chunk = chunks[i];
-      if (chunk != null && chunk.span.isEvacuating() && move(chunk)) {
-        step.moved(chunk.span.length());
-      }
-      step.spend(1);
-      if (step.isOver()) {
-        return i + 1;
-      }
-    }
-    return 0;
-  }
 
   /** Whether a pass would be worth the effort. */
   public boolean isFragmented(Effort effort) {
@@ -438,12 +464,12 @@ public final class Arena {
     int fresh;
     try {
       fresh = allocate(bytes);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       free.setEvacuating(chunkOf(address), false); // its holes take the blocks of other chunks
       step.kept();
       return address;
     }
-    System.arraycopy(chunk(address), offset(address), chunk(fresh), offset(fresh), bytes);
+    Buffers.copy(chunk(address), offset(address), chunk(fresh), offset(fresh), bytes);
     free(address, bytes);
     step.moved(bytes);
     return fresh;
@@ -493,7 +519,7 @@ public final class Arena {
 
   /** Routes access to the current chunks through the image. */
   public void protect() {
-    Arrays.fill(arrays, null);
+    Arrays.fill(buffers, null);
     if (requireNonNull(image).isReadInPlace()) {
       Arrays.fill(bases, -1);
     }

@@ -1,8 +1,8 @@
 package io.hydrion.store.arena;
 
 import io.hydrion.memory.Span;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * A span in an arena: either one block (a dedicated chunk), or units that blocks share, followed by
@@ -16,21 +16,24 @@ final class ArenaChunk {
   final int units;
 
   Span span;
-  byte[] array;
+  ByteBuffer buffer;
   int base;
   int usedUnits;
 
   /** Whether its blocks are moving out; its free units are then in no free list. */
   boolean isEvacuating;
 
-  ArenaChunk(int address, Span span, int units) {
+  /**
+   * @param start where its first unit is in the span
+   */
+  ArenaChunk(int address, Span span, int start, int units) {
     this.address = address;
     this.units = units;
     this.span = span;
-    array = span.array();
-    base = span.offset();
+    buffer = span.buffer();
+    base = span.offset() + start;
     if (!isDedicated()) {
-      Arrays.fill(array, offset(units), base + bytesFor(units), (byte) 0);
+      Buffers.fill(buffer, offset(units), base + bytesFor(units), (byte) 0);
     }
   }
 
@@ -53,11 +56,11 @@ final class ArenaChunk {
     span.copyTo(target);
     span.release();
     span = target;
-    array = target.array();
+    buffer = target.buffer();
     base = target.offset();
   }
 
-  /** The position of a unit in the array. */
+  /** The position of a unit in the buffer. */
   int offset(int unit) {
     return base + (unit << SizeClasses.UNIT_SHIFT);
   }
@@ -68,7 +71,7 @@ final class ArenaChunk {
   }
 
   private long word(int unit) {
-    return Bytes.getLong(array, offset(units + (unit >> 6)));
+    return Buffers.getLong(buffer, offset(units + (unit >> 6)));
   }
 
   /** Marks used units as free, or free ones as used. */
@@ -77,10 +80,10 @@ final class ArenaChunk {
     int at = offset(units + (from >> 6));
     long mask = -1L << from;
     for (int words = (last >> 6) - (from >> 6); words > 0; words--, at += Long.BYTES) {
-      Bytes.putLong(array, at, Bytes.getLong(array, at) ^ mask);
+      Buffers.putLong(buffer, at, Buffers.getLong(buffer, at) ^ mask);
       mask = -1L;
     }
-    Bytes.putLong(array, at, Bytes.getLong(array, at) ^ (mask & -1L >>> ~last));
+    Buffers.putLong(buffer, at, Buffers.getLong(buffer, at) ^ (mask & -1L >>> ~last));
   }
 
   /** The first unit from one on that is free, or used; {@link #units} when there is none. */

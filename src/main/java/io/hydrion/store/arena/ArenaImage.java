@@ -2,7 +2,9 @@ package io.hydrion.store.arena;
 
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.Span;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Uninterruptibles;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -96,8 +98,7 @@ public final class ArenaImage {
     }
     Span to = saved.getLast();
     int length = Math.min(PAGE, chunk.length() - at);
-    System.arraycopy(
-        chunk.array(), chunk.offset() + at, to.array(), offsetOf(savedPages++), length);
+    Buffers.copy(chunk.buffer(), chunk.offset() + at, to.buffer(), offsetOf(savedPages++), length);
     return true;
   }
 
@@ -144,9 +145,9 @@ public final class ArenaImage {
       int number = pages[page] - 1;
       if (number >= 0) {
         int at = page << PAGE_SHIFT;
-        byte[] from = saved.get(number / PAGES_PER_SPAN).array();
+        ByteBuffer from = saved.get(number / PAGES_PER_SPAN).buffer();
         int length = Math.min(PAGE, chunk.length() - at);
-        System.arraycopy(from, offsetOf(number), copy.array(), copy.offset() + at, length);
+        Buffers.copy(from, offsetOf(number), copy.buffer(), copy.offset() + at, length);
       }
     }
     chunk.release();

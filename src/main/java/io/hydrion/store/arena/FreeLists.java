@@ -1,6 +1,6 @@
 package io.hydrion.store.arena;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import java.util.Arrays;
 
 /**
@@ -49,7 +49,7 @@ final class FreeLists {
     ArenaChunk chunk = arena.chunkOf(extent);
     int start = extent - chunk.address;
     int rest =
-        (sizeClass == 1 ? 1 : Bytes.getInt(chunk.array, chunk.offset(start) + UNITS)) - units;
+        (sizeClass == 1 ? 1 : Buffers.getInt(chunk.buffer, chunk.offset(start) + UNITS)) - units;
     if (SizeClasses.floor(rest) == sizeClass) {
       setUnits(chunk, start, rest);
     } else {
@@ -72,11 +72,12 @@ final class FreeLists {
     int start = from;
     int end = from + units;
     if (chunk.isFree(start - 1)) {
-      start -= chunk.isFree(start - 2) ? Bytes.getInt(chunk.array, chunk.offset(start) - 4) : 1;
+      start -= chunk.isFree(start - 2) ? Buffers.getInt(chunk.buffer, chunk.offset(start) - 4) : 1;
       unlink(chunk, start, from - start);
     }
     if (chunk.isFree(end)) {
-      int after = chunk.isFree(end + 1) ? Bytes.getInt(chunk.array, chunk.offset(end) + UNITS) : 1;
+      int after =
+          chunk.isFree(end + 1) ? Buffers.getInt(chunk.buffer, chunk.offset(end) + UNITS) : 1;
       unlink(chunk, end, after);
       end += after;
     }
@@ -119,15 +120,15 @@ final class FreeLists {
 
   private static void setUnits(ArenaChunk chunk, int start, int units) {
     if (units > 1) {
-      Bytes.putInt(chunk.array, chunk.offset(start) + UNITS, units);
-      Bytes.putInt(chunk.array, chunk.offset(start + units) - 4, units);
+      Buffers.putInt(chunk.buffer, chunk.offset(start) + UNITS, units);
+      Buffers.putInt(chunk.buffer, chunk.offset(start + units) - 4, units);
     }
   }
 
   private void link(ArenaChunk chunk, int start, int units) {
     int sizeClass = SizeClasses.floor(units);
     int next = heads[sizeClass];
-    Bytes.putInt(chunk.array, chunk.offset(start) + NEXT, next);
+    Buffers.putInt(chunk.buffer, chunk.offset(start) + NEXT, next);
     setUnits(chunk, start, units);
     if (next != 0) {
       put(next, PREVIOUS, chunk.address + start);
@@ -138,7 +139,7 @@ final class FreeLists {
 
   private void unlink(ArenaChunk chunk, int start, int units) {
     int sizeClass = SizeClasses.floor(units);
-    int next = Bytes.getInt(chunk.array, chunk.offset(start) + NEXT);
+    int next = Buffers.getInt(chunk.buffer, chunk.offset(start) + NEXT);
     if (heads[sizeClass] == chunk.address + start) {
       heads[sizeClass] = next;
       if (next == 0) {
@@ -146,7 +147,7 @@ final class FreeLists {
       }
       return;
     }
-    int previous = Bytes.getInt(chunk.array, chunk.offset(start) + PREVIOUS);
+    int previous = Buffers.getInt(chunk.buffer, chunk.offset(start) + PREVIOUS);
     put(previous, NEXT, next);
     if (next != 0) {
       put(next, PREVIOUS, previous);
@@ -155,6 +156,6 @@ final class FreeLists {
 
   private void put(int extent, int field, int value) {
     ArenaChunk chunk = arena.chunkOf(extent);
-    Bytes.putInt(chunk.array, chunk.offset(extent - chunk.address) + field, value);
+    Buffers.putInt(chunk.buffer, chunk.offset(extent - chunk.address) + field, value);
   }
 }

@@ -1,12 +1,14 @@
 package io.hydrion.store.array;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +57,7 @@ final class ArrayBlocks {
   private int bit;
 
   // The element at the cursor.
-  private byte[] bytes = Bytes.EMPTY;
+  private ByteBuffer bytes = Buffers.EMPTY;
   private int offset;
   private int length;
 
@@ -83,7 +85,7 @@ final class ArrayBlocks {
     return tree.seq() << SHIFT | bit;
   }
 
-  byte[] bytes() {
+  ByteBuffer bytes() {
     return bytes;
   }
 
@@ -160,16 +162,16 @@ final class ArrayBlocks {
 
   /** Enters the block at the tree's cursor. */
   private void enter() {
-    block = Bytes.getInt(tree.bytes(), tree.value());
-    bits = Bytes.getLong(overflow.chunk(block), overflow.offset(block));
+    block = Buffers.getInt(tree.bytes(), tree.value());
+    bits = Buffers.getLong(overflow.chunk(block), overflow.offset(block));
   }
 
   private boolean select(int newBit) {
     bit = newBit;
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     int rank = rank(bits, bit);
-    int end = Bytes.getShort(a, at + HEAD + 2 * rank);
+    int end = Buffers.getShort(a, at + HEAD + 2 * rank);
     int start = startOf(a, at, rank);
     int first = at + HEAD + 2 * Long.bitCount(bits);
     if ((end & FAR) == 0) {
@@ -177,10 +179,10 @@ final class ArrayBlocks {
       offset = first + start;
       length = end - start;
     } else {
-      int address = Bytes.getInt(a, first + start);
+      int address = Buffers.getInt(a, first + start);
       bytes = overflow.chunk(address);
       offset = overflow.offset(address);
-      length = Bytes.getInt(a, first + start + 4);
+      length = Buffers.getInt(a, first + start + 4);
     }
     return true;
   }
@@ -191,12 +193,12 @@ final class ArrayBlocks {
   }
 
   /** The start of an element relative to the first one; for the number of elements, the end. */
-  private static int startOf(byte[] a, int at, int rank) {
-    return rank == 0 ? 0 : Bytes.getShort(a, at + HEAD + 2 * (rank - 1)) & ~FAR;
+  private static int startOf(ByteBuffer a, int at, int rank) {
+    return rank == 0 ? 0 : Buffers.getShort(a, at + HEAD + 2 * (rank - 1)) & ~FAR;
   }
 
-  private static int blockBytes(byte[] a, int at) {
-    int n = Long.bitCount(Bytes.getLong(a, at));
+  private static int blockBytes(ByteBuffer a, int at) {
+    int n = Long.bitCount(Buffers.getLong(a, at));
     return HEAD + 2 * n + startOf(a, at, n);
   }
 
@@ -206,34 +208,34 @@ final class ArrayBlocks {
    * Sets the element with an index; its bytes must not be in this array's memory.
    *
    * @return whether there was none
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
-  boolean put(long index, byte[] a, int off, int len) {
+  boolean put(long index, ByteBuffer a, int off, int len) {
     if (len <= NEAR_MAX) {
       return put(index, a, off, len, 0);
     }
     int address = overflow.allocate(len);
     try {
-      System.arraycopy(a, off, overflow.chunk(address), overflow.offset(address), len);
+      Buffers.copy(a, off, overflow.chunk(address), overflow.offset(address), len);
       byte[] reference = new byte[FAR_BYTES];
       Bytes.putInt(reference, 0, address);
       Bytes.putInt(reference, 4, len);
-      return put(index, reference, 0, FAR_BYTES, FAR);
-    } catch (StoreFullException full) {
+      return put(index, ByteBuffer.wrap(reference), 0, FAR_BYTES, FAR);
+    } catch (NoMemoryException full) {
       overflow.free(address, len);
       throw full;
     }
   }
 
-  private boolean put(long index, byte[] a, int off, int len, int far) {
+  private boolean put(long index, ByteBuffer a, int off, int len, int far) {
     long number = index >>> SHIFT;
     int at = (int) index & MASK;
     if (!tree.find(0, number)) {
       byte[] one = draft();
       Bytes.putLong(one, 0, 1L << at);
       Bytes.putShort(one, HEAD, len | far);
-      System.arraycopy(a, off, one, HEAD + 2, len);
-      addBlock(number, one, 0, HEAD + 2 + len);
+      Buffers.copy(a, off, one, HEAD + 2, len);
+      addBlock(number, ByteBuffer.wrap(one), 0, HEAD + 2 + len);
       return true;
     }
     enter();
@@ -244,25 +246,25 @@ final class ArrayBlocks {
   }
 
   /** Adds a block with its content; the number must be new. */
-  private void addBlock(long number, byte[] a, int off, int n) {
+  private void addBlock(long number, ByteBuffer a, int off, int n) {
     int address = overflow.allocate(n);
     try {
       tree.insert(0, number);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       overflow.free(address, n);
       throw full;
     }
-    Bytes.putInt(tree.bytes(), tree.value(), address);
-    System.arraycopy(a, off, overflow.chunk(address), overflow.offset(address), n);
-    addCount(Long.bitCount(Bytes.getLong(a, off)));
+    Buffers.putInt(tree.bytes(), tree.value(), address);
+    Buffers.copy(a, off, overflow.chunk(address), overflow.offset(address), n);
+    addCount(Long.bitCount(Buffers.getLong(a, off)));
   }
 
   /**
    * Replaces the elements of neighboring bits in the block just entered by a single one, or by none
    * if {@code from} is null; others must remain then.
    */
-  private void splice(long range, byte @Nullable [] from, int off, int len, int far) {
-    byte[] a = overflow.chunk(block);
+  private void splice(long range, @Nullable ByteBuffer from, int off, int len, int far) {
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     int n = Long.bitCount(bits);
     int first = rank(bits, Long.numberOfTrailingZeros(range));
@@ -276,21 +278,21 @@ final class ArrayBlocks {
 
     byte[] to = draft();
     Bytes.putLong(to, 0, from == null ? bits & ~range : bits | range);
-    System.arraycopy(a, at + HEAD, to, HEAD, 2 * first);
+    Buffers.copy(a, at + HEAD, to, HEAD, 2 * first);
     if (from != null) {
       Bytes.putShort(to, HEAD + 2 * first, start + len | far);
     }
     for (int i = first + gone; i < n; i++) {
-      int was = Bytes.getShort(a, at + HEAD + 2 * i);
+      int was = Buffers.getShort(a, at + HEAD + 2 * i);
       Bytes.putShort(to, HEAD + 2 * (i - gone + more), was + grows);
     }
     int fromElements = at + HEAD + 2 * n;
     int toElements = HEAD + 2 * left;
-    System.arraycopy(a, fromElements, to, toElements, start);
+    Buffers.copy(a, fromElements, to, toElements, start);
     if (from != null) {
-      System.arraycopy(from, off, to, toElements + start, len);
+      Buffers.copy(from, off, to, toElements + start, len);
     }
-    System.arraycopy(
+    Buffers.copy(
         a, fromElements + end, to, toElements + start + len, at + old - fromElements - end);
     replaceBlock(to, old, old + grows + 2 * (left - n), first, gone);
   }
@@ -309,9 +311,9 @@ final class ArrayBlocks {
     if (target != block) {
       overflow.free(block, old);
 
-      Bytes.putInt(tree.bytes(), tree.value(), target);
+      Buffers.putInt(tree.bytes(), tree.value(), target);
     }
-    System.arraycopy(by, 0, overflow.chunk(target), overflow.offset(target), n);
+    Buffers.copy(by, 0, overflow.chunk(target), overflow.offset(target), n);
     if (target == block) {
       overflow.wipe(block, n, old);
     }
@@ -319,13 +321,13 @@ final class ArrayBlocks {
 
   /** Frees the blocks of far elements, by their ranks in the block just entered. */
   private void freeFar(int first, int n) {
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     int elements = at + HEAD + 2 * Long.bitCount(bits);
     for (int i = first; i < first + n; i++) {
-      if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
+      if ((Buffers.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
         int reference = elements + startOf(a, at, i);
-        overflow.free(Bytes.getInt(a, reference), Bytes.getInt(a, reference + 4));
+        overflow.free(Buffers.getInt(a, reference), Buffers.getInt(a, reference + 4));
       }
     }
   }
@@ -383,7 +385,7 @@ final class ArrayBlocks {
     to.overflow.putLong(NEXT, overflow.getLong(NEXT));
     for (boolean more = tree.first(); more; more = tree.next()) {
       enter();
-      byte[] a = overflow.chunk(block);
+      ByteBuffer a = overflow.chunk(block);
       int at = overflow.offset(block);
       if (hasFar(a, at)) {
         for (long rest = bits; rest != 0; rest &= rest - 1) {
@@ -396,10 +398,10 @@ final class ArrayBlocks {
     }
   }
 
-  private boolean hasFar(byte[] a, int at) {
+  private boolean hasFar(ByteBuffer a, int at) {
     int any = 0;
     for (int i = Long.bitCount(bits) - 1; i >= 0; i--) {
-      any |= Bytes.getShort(a, at + HEAD + 2 * i);
+      any |= Buffers.getShort(a, at + HEAD + 2 * i);
     }
     return (any & FAR) != 0;
   }
@@ -413,13 +415,13 @@ final class ArrayBlocks {
     enter();
     int size = blockBytes(overflow.chunk(block), overflow.offset(block));
     block = overflow.relocateAt(tree.bytes(), tree.value(), size, cursor);
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     int n = Long.bitCount(bits);
     for (int i = 0; i < n; i++) {
-      if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
+      if ((Buffers.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
         int reference = at + HEAD + 2 * n + startOf(a, at, i);
-        overflow.relocateAt(a, reference, Bytes.getInt(a, reference + 4), cursor);
+        overflow.relocateAt(a, reference, Buffers.getInt(a, reference + 4), cursor);
       }
     }
   }

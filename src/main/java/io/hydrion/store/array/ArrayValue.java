@@ -1,12 +1,13 @@
 package io.hydrion.store.array;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
+import java.nio.ByteBuffer;
 
 /**
  * An array: elements at any index from 0 to 2^64 - 2. Indexes are unsigned. Memory is only needed
@@ -84,7 +85,7 @@ public final class ArrayValue extends AggregateValue {
   }
 
   /** The array that contains the selected element. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return blocks.bytes();
   }
 
@@ -104,9 +105,9 @@ public final class ArrayValue extends AggregateValue {
    * Sets the element with an index, which is not -1. Its bytes must not be in this array's memory.
    *
    * @return whether there was none
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
-  public boolean put(long index, byte[] a, int off, int len) {
+  public boolean put(long index, ByteBuffer a, int off, int len) {
     if (keyEntry.exists()) {
       settle();
       return blocks.put(index, a, off, len);
@@ -117,7 +118,7 @@ public final class ArrayValue extends AggregateValue {
     own.put(index, a, off, len);
     try {
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       own.clear();
       throw full;
     }
@@ -139,7 +140,7 @@ public final class ArrayValue extends AggregateValue {
   public void copyTo(OverflowBlocks to) {
     try {
       blocks.copyTo(new ArrayBlocks(to));
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       freeBuilt(to);
       throw full;
     }

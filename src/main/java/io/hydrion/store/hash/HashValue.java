@@ -3,17 +3,19 @@ package io.hydrion.store.hash;
 import static io.hydrion.config.Directives.HASH_MAX_LISTPACK_ENTRIES;
 import static io.hydrion.config.Directives.HASH_MAX_LISTPACK_VALUE;
 
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.Copies;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.CellMap;
 import io.hydrion.store.index.HashTable;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.NameBatch;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -60,13 +62,13 @@ public final class HashValue extends CellMap {
   @FunctionalInterface
   public interface FieldVisitor {
     /** Field and value are in the same array, and valid only during the call. */
-    void visit(byte[] a, int field, int fieldLength, int value, int valueLength, long expireAt);
+    void visit(ByteBuffer a, int field, int fieldLength, int value, int valueLength, long expireAt);
   }
 
   /** Receives expired fields just before they are removed. */
   @FunctionalInterface
   public interface ExpiredVisitor {
-    void expired(byte[] a, int field, int fieldLength);
+    void expired(ByteBuffer a, int field, int fieldLength);
   }
 
   public HashValue(Owner owner, Partition partition, Entry entry) {
@@ -74,13 +76,13 @@ public final class HashValue extends CellMap {
   }
 
   @Override
-  public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
+  public boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len) {
     long head = Varint.get(a, at);
-    return head >>> 1 == len && Bytes.equal(a, fieldAt(at, head), key, off, len);
+    return head >>> 1 == len && Buffers.equal(a, fieldAt(at, head), key, off, len);
   }
 
   @Override
-  public long hashOf(byte[] a, int at, int n) {
+  public long hashOf(ByteBuffer a, int at, int n) {
     long head = Varint.get(a, at);
     return hash(a, fieldAt(at, head), (int) (head >>> 1));
   }
@@ -90,8 +92,8 @@ public final class HashValue extends CellMap {
     return at + Varint.size(head) + ((head & 1) != 0 ? 8 : 0);
   }
 
-  private static long expiryOf(byte[] a, int at, long head) {
-    return (head & 1) != 0 ? Bytes.getLong(a, at + Varint.size(head)) : Partition.NEVER;
+  private static long expiryOf(ByteBuffer a, int at, long head) {
+    return (head & 1) != 0 ? Buffers.getLong(a, at + Varint.size(head)) : Partition.NEVER;
   }
 
   @Override
@@ -135,7 +137,7 @@ public final class HashValue extends CellMap {
   }
 
   /** Looks up an unexpired field and makes it the current one. */
-  public boolean findLive(byte[] a, int off, int len) {
+  public boolean findLive(ByteBuffer a, int off, int len) {
     if (!findCell(a, off, len)) {
       return false;
     }
@@ -152,7 +154,7 @@ public final class HashValue extends CellMap {
     return false;
   }
 
-  private void reportExpired(byte[] a, int field, int fieldLength) {
+  private void reportExpired(ByteBuffer a, int field, int fieldLength) {
     ExpiredVisitor visitor = onExpired;
     if (visitor != null) {
       visitor.expired(a, field, fieldLength);
@@ -165,12 +167,12 @@ public final class HashValue extends CellMap {
   }
 
   /** Looks up a field, expired or not, and makes it the current one. */
-  public boolean find(byte[] a, int off, int len) {
+  public boolean find(ByteBuffer a, int off, int len) {
     return findCell(a, off, len);
   }
 
   /** The array of the current field and its value, valid until the next change. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return payloadBytes();
   }
 
@@ -208,11 +210,12 @@ public final class HashValue extends CellMap {
    *
    * @return whether the field is new; an expired one counts as new
    */
-  public boolean put(byte[] field, int fo, int fl, byte[] value, int vo, int vl, long expireAt) {
+  public boolean put(
+      ByteBuffer field, int fo, int fl, ByteBuffer value, int vo, int vl, long expireAt) {
     long head = (long) fl << 1 | (expireAt != Partition.NEVER ? 1 : 0);
     long n = (long) fieldAt(0, head) + fl + vl;
     if (n > Arena.BLOCK_MAX) {
-      throw new StoreFullException("a field and its value hold at most 2 GiB");
+      throw new NoMemoryException("a field and its value hold at most 2 GiB");
     }
     boolean wasAbsent = !keyEntry.exists();
     if (expireAt != Partition.NEVER) {
@@ -229,20 +232,20 @@ public final class HashValue extends CellMap {
       } else {
         resizeCell(field, fo, fl, (int) n, isSmall);
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (wasAbsent && keyEntry.exists()) {
         partition.delete(keyEntry);
       }
       throw full;
     }
-    byte[] a = payloadBytes();
+    ByteBuffer a = payloadBytes();
     int at = Varint.put(a, payloadOffset(), head);
     if (expireAt != Partition.NEVER) {
-      Bytes.putLong(a, at, expireAt);
+      Buffers.putLong(a, at, expireAt);
       at += 8;
     }
-    System.arraycopy(field, fo, a, at, fl);
-    System.arraycopy(value, vo, a, at + fl, vl);
+    Buffers.copy(field, fo, a, at, fl);
+    Buffers.copy(value, vo, a, at + fl, vl);
     if (keyEntry.hasFieldExpiry()) {
       account(wasLinked, old, expireAt);
     }
@@ -250,12 +253,12 @@ public final class HashValue extends CellMap {
   }
 
   /** As {@link #put} with a number in decimal as the value. */
-  public void putLong(byte[] field, int off, int len, long value, long expireAt) {
-    put(field, off, len, text, 0, Bytes.putDecimal(text, 0, value), expireAt);
+  public void putLong(ByteBuffer field, int off, int len, long value, long expireAt) {
+    put(field, off, len, ByteBuffer.wrap(text), 0, Bytes.putDecimal(text, 0, value), expireAt);
   }
 
   /** Removes a field, expired or not; false when it does not exist. */
-  public boolean remove(byte[] a, int off, int len) {
+  public boolean remove(ByteBuffer a, int off, int len) {
     if (!findCell(a, off, len)) {
       return false;
     }
@@ -276,7 +279,7 @@ public final class HashValue extends CellMap {
    * Sets the expiry of an existing field, which may be {@link Partition#NEVER}. Its name must not
    * be in this partition's memory.
    */
-  public void setExpiry(byte[] field, int off, int len, long at) {
+  public void setExpiry(ByteBuffer field, int off, int len, long at) {
     if (at != Partition.NEVER) {
       lowerSweepTime(at);
     }
@@ -284,10 +287,10 @@ public final class HashValue extends CellMap {
     assert found;
     long old = expireAt();
     if (old == Partition.NEVER || at == Partition.NEVER) {
-      byte[] value = Copies.of(bytes(), valueOffset(), valueLength());
-      put(field, off, len, value, 0, value.length, at);
+      ByteBuffer value = ByteBuffer.wrap(Copies.of(bytes(), valueOffset(), valueLength()));
+      put(field, off, len, value, 0, value.capacity(), at);
     } else {
-      Bytes.putLong(payloadBytes(), payloadOffset() + Varint.size(head()), at);
+      Buffers.putLong(payloadBytes(), payloadOffset() + Varint.size(head()), at);
       account(isLinked(), old, at);
     }
   }
@@ -300,7 +303,7 @@ public final class HashValue extends CellMap {
       toPackedCells(0, 0);
       try {
         partition.setFieldsExpiry(keyEntry, at);
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         partition.delete(keyEntry);
         throw full;
       }
@@ -346,7 +349,7 @@ public final class HashValue extends CellMap {
     if (at != keyEntry.fieldsExpireAt()) {
       try {
         partition.setFieldsExpiry(keyEntry, at);
-      } catch (StoreFullException full) { // it will be swept in vain
+      } catch (NoMemoryException full) { // it will be swept in vain
       }
     }
   }
@@ -408,9 +411,10 @@ public final class HashValue extends CellMap {
       long next = scan(cursor, 1, (a, f, fl, v, vl, at) -> collectIfDue(a, f, fl, at, due));
       cursor = due.hasOverflowed() ? cursor : next;
       overflow.putLong(CURSOR, cursor);
-      for (byte[] field : due) {
-        reportExpired(field, 0, field.length);
-        remove(field, 0, field.length);
+      for (byte[] name : due) {
+        ByteBuffer field = ByteBuffer.wrap(name);
+        reportExpired(field, 0, field.capacity());
+        remove(field, 0, field.capacity());
       }
       expired += due.size();
     } while ((due.hasOverflowed() || (cursor != 0 && swept < most)) && keyEntry.hasFieldExpiry());
@@ -420,7 +424,7 @@ public final class HashValue extends CellMap {
     return cursor == 0 ? Math.min(swept, most - 1) : swept;
   }
 
-  private boolean staysPacked(byte[] a, int at, int n) {
+  private boolean staysPacked(ByteBuffer a, int at, int n) {
     long head = Varint.get(a, at);
     boolean stays = expiryOf(a, at, head) > now;
     if (!stays) {
@@ -429,7 +433,7 @@ public final class HashValue extends CellMap {
     return stays;
   }
 
-  private void collectIfDue(byte[] a, int field, int fieldLength, long at, NameBatch due) {
+  private void collectIfDue(ByteBuffer a, int field, int fieldLength, long at, NameBatch due) {
     swept++;
     if (at <= now) {
       due.add(a, field, fieldLength);
@@ -486,11 +490,11 @@ public final class HashValue extends CellMap {
     forEach(
         (a, f, fl, v, vl, at) -> {
           if (at > now && rest[0]-- == 0) {
-            found.add(Bytes.copy(a, f, fl));
+            found.add(Buffers.copy(a, f, fl));
           }
         });
-    byte[] field = found.getFirst();
-    return findCell(field, 0, field.length);
+    ByteBuffer field = ByteBuffer.wrap(found.getFirst());
+    return findCell(field, 0, field.capacity());
   }
 
   /** Identifies the current field, until the next change. */
@@ -508,7 +512,7 @@ public final class HashValue extends CellMap {
     return scanCells(cursor, count, (a, at, n) -> visit(visitor, a, at, n));
   }
 
-  private static void visit(FieldVisitor visitor, byte[] a, int at, int n) {
+  private static void visit(FieldVisitor visitor, ByteBuffer a, int at, int n) {
     long head = Varint.get(a, at);
     int field = fieldAt(at, head);
     int length = (int) (head >>> 1);

@@ -1,5 +1,6 @@
 package io.hydrion.store.index;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -8,10 +9,10 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
@@ -45,10 +46,10 @@ public abstract class CellMap extends AggregateValue {
   }
 
   /** Whether a payload has a key. */
-  public abstract boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len);
+  public abstract boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len);
 
   /** The hash of a payload's key. */
-  public abstract long hashOf(byte[] a, int at, int n);
+  public abstract long hashOf(ByteBuffer a, int at, int n);
 
   /** The maximum number of cells in a packed value. */
   public abstract long packedMax();
@@ -59,17 +60,17 @@ public abstract class CellMap extends AggregateValue {
     }
 
     @Override
-    public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
+    public boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len) {
       return CellMap.this.hasKey(a, at, n, key, off, len);
     }
 
     @Override
-    public long hashOf(byte[] a, int at, int n) {
+    public long hashOf(ByteBuffer a, int at, int n) {
       return CellMap.this.hashOf(a, at, n);
     }
   }
 
-  public final long hash(byte[] key, int off, int len) {
+  public final long hash(ByteBuffer key, int off, int len) {
     return SeededHash.of(key, off, len, partition.seed());
   }
 
@@ -79,15 +80,15 @@ public abstract class CellMap extends AggregateValue {
   }
 
   private int count() {
-    return Bytes.getShort(record(), keyEntry.valueOffset);
+    return Buffers.getShort(record(), keyEntry.valueOffset);
   }
 
   private void setCount(int n) {
-    Bytes.putShort(record(), keyEntry.valueOffset, n);
+    Buffers.putShort(record(), keyEntry.valueOffset, n);
   }
 
   /** The array of the payload last found or added; valid until the next change. */
-  public final byte[] payloadBytes() {
+  public final ByteBuffer payloadBytes() {
     return isLinked() ? table.bytes() : record();
   }
 
@@ -105,14 +106,14 @@ public abstract class CellMap extends AggregateValue {
   }
 
   /** Looks up a key's cell. */
-  public final boolean findCell(byte[] key, int off, int len) {
+  public final boolean findCell(ByteBuffer key, int off, int len) {
     if (!keyEntry.exists()) {
       return false;
     }
     if (isLinked()) {
       return table.find(hash(key, off, len), key, off, len);
     }
-    byte[] a = record();
+    ByteBuffer a = record();
     int end = keyEntry.valueOffset + keyEntry.valueLength;
     for (int at = keyEntry.valueOffset + HEAD; at < end; ) {
       int n = (int) (Varint.get(a, at) >>> 1);
@@ -137,7 +138,7 @@ public abstract class CellMap extends AggregateValue {
    *
    * @param isSmall whether the cell may be in a packed value
    */
-  public final void insertCell(byte[] key, int off, int len, int n, boolean isSmall) {
+  public final void insertCell(ByteBuffer key, int off, int len, int n, boolean isSmall) {
     if (!isLinked()) {
       int bytes = packedCellBytes(n);
       int old = keyEntry.exists() ? keyEntry.valueLength : HEAD;
@@ -155,7 +156,7 @@ public abstract class CellMap extends AggregateValue {
     settle();
     try {
       table.insert(hash(key, off, len), n);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (table.size() == 0) { // empty values do not exist
         partition.delete(keyEntry);
       }
@@ -169,7 +170,7 @@ public abstract class CellMap extends AggregateValue {
   }
 
   /** Changes the payload length of the cell last found; the caller writes it as for insertCell. */
-  public final void resizeCell(byte[] key, int off, int len, int n, boolean isSmall) {
+  public final void resizeCell(ByteBuffer key, int off, int len, int n, boolean isSmall) {
     if (n == payloadLength() && (isSmall || isLinked())) {
       return;
     }
@@ -190,9 +191,9 @@ public abstract class CellMap extends AggregateValue {
     if (grows > 0) {
       resize(Encoding.PACKED, keyEntry.valueLength + grows);
     }
-    byte[] a = record();
+    ByteBuffer a = record();
     int value = keyEntry.valueOffset;
-    System.arraycopy(a, value + behind, a, value + behind + grows, tail);
+    Buffers.copy(a, value + behind, a, value + behind + grows, tail);
     if (grows < 0) {
       resize(Encoding.PACKED, keyEntry.valueLength + grows);
     }
@@ -208,10 +209,10 @@ public abstract class CellMap extends AggregateValue {
       settle();
       return;
     }
-    byte[] a = record();
+    ByteBuffer a = record();
     int behind = payload + length;
     int value = keyEntry.valueOffset;
-    System.arraycopy(a, value + behind, a, value + cell, keyEntry.valueLength - behind);
+    Buffers.copy(a, value + behind, a, value + cell, keyEntry.valueLength - behind);
     setCount(count() - 1);
     grew(-1);
     resize(Encoding.PACKED, keyEntry.valueLength - (behind - cell));
@@ -220,12 +221,12 @@ public abstract class CellMap extends AggregateValue {
   /** Decides which payloads to keep. */
   @FunctionalInterface
   public interface Filter {
-    boolean keeps(byte[] a, int at, int n);
+    boolean keeps(ByteBuffer a, int at, int n);
   }
 
   /** Removes all cells of a packed value that a filter rejects, and returns how many. */
   public final int retainPacked(Filter filter) {
-    byte[] a = record();
+    ByteBuffer a = record();
     int value = keyEntry.valueOffset;
     int end = value + keyEntry.valueLength;
     int to = value + HEAD;
@@ -235,7 +236,7 @@ public abstract class CellMap extends AggregateValue {
       int body = at + Varint.size((long) n << 1);
       int next = body + n;
       if (filter.keeps(a, body, n)) {
-        System.arraycopy(a, at, a, to, next - at);
+        Buffers.copy(a, at, a, to, next - at);
         to += next - at;
       } else {
         removed++;
@@ -257,7 +258,7 @@ public abstract class CellMap extends AggregateValue {
           int cells = keyEntry.exists() ? count() : 0;
           int at = HEAD;
           for (int i = 0; i < cells; i++) {
-            byte[] a = record();
+            ByteBuffer a = record();
             int n = (int) (Varint.get(a, keyEntry.valueOffset + at) >>> 1);
             at += Varint.size((long) n << 1);
             copyCell(a, keyEntry.valueOffset + at, n, into);
@@ -274,7 +275,7 @@ public abstract class CellMap extends AggregateValue {
     try {
       fill.accept(into);
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       into.freeAll();
       throw full;
     }
@@ -309,9 +310,9 @@ public abstract class CellMap extends AggregateValue {
   }
 
   /** Copies a payload, which may move meanwhile if it is in this value's record. */
-  private void copyCell(byte[] a, int at, int n, HashTable into) {
+  private void copyCell(ByteBuffer a, int at, int n, HashTable into) {
     into.insert(hashOf(a, at, n), n);
-    System.arraycopy(a, at, into.bytes(), into.offset(), n);
+    Buffers.copy(a, at, into.bytes(), into.offset(), n);
   }
 
   @Override
@@ -319,12 +320,12 @@ public abstract class CellMap extends AggregateValue {
     HashTable into = new Table(to);
     try {
       table.forEach((a, at, n) -> copyCell(a, at, n, into));
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       into.freeAll();
       throw full;
     }
     int fields = rootBytes() - OWN_FIELDS;
-    System.arraycopy(record(), keyEntry.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
+    Buffers.copy(record(), keyEntry.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
   }
 
   @Override
@@ -351,7 +352,7 @@ public abstract class CellMap extends AggregateValue {
       table.forEach(visitor);
       return;
     }
-    byte[] a = record();
+    ByteBuffer a = record();
     int end = keyEntry.valueOffset + keyEntry.valueLength;
     for (int at = keyEntry.valueOffset + HEAD; at < end; ) {
       int n = (int) (Varint.get(a, at) >>> 1);
@@ -381,7 +382,7 @@ public abstract class CellMap extends AggregateValue {
 
   /** Points at a cell of a packed value by its rank. */
   private void cellAt(int rank) {
-    byte[] a = record();
+    ByteBuffer a = record();
     int at = keyEntry.valueOffset + HEAD;
     for (int i = 0; ; i++) {
       int n = (int) (Varint.get(a, at) >>> 1);

@@ -1,14 +1,15 @@
 package io.hydrion.store.index;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.SizeClasses;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
@@ -97,7 +98,7 @@ public abstract class HashTable {
 
   // The result of the last descent: the page, and the directories above it.
   private int page;
-  private byte[] chunk = Bytes.EMPTY;
+  private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
   private int levels;
   private int depth;
@@ -107,7 +108,7 @@ public abstract class HashTable {
   // The cell last found or added.
   private long hash;
   private int slot;
-  private byte[] payloadChunk = Bytes.EMPTY;
+  private ByteBuffer payloadChunk = Buffers.EMPTY;
   private int payloadOffset;
   private int payloadLength;
 
@@ -123,10 +124,10 @@ public abstract class HashTable {
   }
 
   /** Whether a payload has a key. */
-  public abstract boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len);
+  public abstract boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len);
 
   /** The hash of a payload's key. */
-  public abstract long hashOf(byte[] a, int at, int n);
+  public abstract long hashOf(ByteBuffer a, int at, int n);
 
   private int root() {
     return overflowBlocks.getInt(rootField);
@@ -150,7 +151,7 @@ public abstract class HashTable {
   }
 
   /** The array of the payload last found or added; valid until the next change. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return payloadChunk;
   }
 
@@ -169,24 +170,24 @@ public abstract class HashTable {
 
   // ---- pages
 
-  private static int cells(byte[] a, int at) {
-    return a[at + 2] & 0xff;
+  private static int cells(ByteBuffer a, int at) {
+    return Buffers.get(a, at + 2) & 0xff;
   }
 
-  private static int slots(byte[] a, int at) {
-    return a[at + 3] & 0xff;
+  private static int slots(ByteBuffer a, int at) {
+    return Buffers.get(a, at + 3) & 0xff;
   }
 
-  private static int bits(byte[] a, int at) {
-    return a[at + 1];
+  private static int bits(ByteBuffer a, int at) {
+    return Buffers.get(a, at + 1);
   }
 
-  private static int blockBytes(byte[] a, int at) {
-    return Bytes.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
+  private static int blockBytes(ByteBuffer a, int at) {
+    return Buffers.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
   }
 
-  private static int dataBytes(byte[] a, int at) {
-    return Bytes.getShort(a, at + 6);
+  private static int dataBytes(ByteBuffer a, int at) {
+    return Buffers.getShort(a, at + 6);
   }
 
   /** The start of a page's data, relative to the page. */
@@ -194,12 +195,12 @@ public abstract class HashTable {
     return HEAD + (cellSize == 0 ? 3 : 1) * slots;
   }
 
-  private int cellOffset(byte[] a, int at, int slots, int slot) {
-    return cellSize == 0 ? Bytes.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
+  private int cellOffset(ByteBuffer a, int at, int slots, int slot) {
+    return cellSize == 0 ? Buffers.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
   }
 
-  private static void setCellOffset(byte[] a, int at, int slots, int slot, int offset) {
-    Bytes.putShort(a, at + HEAD + slots + 2 * slot, offset);
+  private static void setCellOffset(ByteBuffer a, int at, int slots, int slot, int offset) {
+    Buffers.putShort(a, at + HEAD + slots + 2 * slot, offset);
   }
 
   /** The size of a cell in a page's data. */
@@ -212,12 +213,12 @@ public abstract class HashTable {
         : Varint.size((long) payload << 1) + payload;
   }
 
-  private int cellBytesAt(byte[] a, int at) {
+  private int cellBytesAt(ByteBuffer a, int at) {
     return cellSize == 0 ? cellBytes((int) (Varint.get(a, at) >>> 1)) : cellSize;
   }
 
   /** Points at the payload of a cell. */
-  private void payload(byte[] a, int at) {
+  private void payload(ByteBuffer a, int at) {
     if (cellSize != 0) {
       payloadLength = cellSize;
       payloadChunk = a;
@@ -231,7 +232,7 @@ public abstract class HashTable {
       payloadChunk = a;
       payloadOffset = behind;
     } else {
-      int address = Bytes.getInt(a, behind);
+      int address = Buffers.getInt(a, behind);
       payloadChunk = overflowBlocks.chunk(address);
       payloadOffset = overflowBlocks.offset(address);
     }
@@ -247,14 +248,14 @@ public abstract class HashTable {
     int needed = dataStart(slots) + data;
     int bytes = Arena.blockBytes(cellSize == 0 ? needed + PAGE_STEP - 1 & -PAGE_STEP : needed);
     int address = overflowBlocks.allocate(bytes);
-    byte[] a = overflowBlocks.chunk(address);
+    ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    a[at] = (byte) (cellSize == 0 ? PAGE : EVEN_PAGE);
-    a[at + 1] = (byte) bits;
-    a[at + 2] = 0;
-    a[at + 3] = (byte) slots;
-    Bytes.putShort(a, at + 4, bytes >> SizeClasses.UNIT_SHIFT);
-    Bytes.putShort(a, at + 6, 0);
+    Buffers.put(a, at, (byte) (cellSize == 0 ? PAGE : EVEN_PAGE));
+    Buffers.put(a, at + 1, (byte) bits);
+    Buffers.put(a, at + 2, (byte) 0);
+    Buffers.put(a, at + 3, (byte) slots);
+    Buffers.putShort(a, at + 4, bytes >> SizeClasses.UNIT_SHIFT);
+    Buffers.putShort(a, at + 6, 0);
     return address;
   }
 
@@ -268,16 +269,16 @@ public abstract class HashTable {
   }
 
   /** Appends a cell, for which there must be room, and returns its position in the array. */
-  private int append(byte[] a, int at, int tag, int bytes) {
+  private int append(ByteBuffer a, int at, int tag, int bytes) {
     int cells = cells(a, at);
     int slots = slots(a, at);
     int data = dataBytes(a, at);
-    a[at + HEAD + cells] = (byte) tag;
+    Buffers.put(a, at + HEAD + cells, (byte) tag);
     if (cellSize == 0) {
       setCellOffset(a, at, slots, cells, data);
     }
-    a[at + 2] = (byte) (cells + 1);
-    Bytes.putShort(a, at + 6, data + bytes);
+    Buffers.put(a, at + 2, (byte) (cells + 1));
+    Buffers.putShort(a, at + 6, data + bytes);
     return at + dataStart(slots) + data;
   }
 
@@ -286,22 +287,22 @@ public abstract class HashTable {
   /** Descends to the page for a hash; the table must not be empty. */
   private void descend(long toHash) {
     int address = root();
-    byte[] a = overflowBlocks.chunk(address);
+    ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
     int consumed = 0;
     int n = 0;
-    while (a[at] == DIRECTORY) {
-      int bits = a[at + 1];
+    while (Buffers.get(a, at) == DIRECTORY) {
+      int bits = Buffers.get(a, at + 1);
       int index = (int) (toHash << consumed >>> -bits);
       directories[n] = address;
       indices[n++] = index;
-      address = Bytes.getInt(a, at + HEAD + 4 * index);
+      address = Buffers.getInt(a, at + HEAD + 4 * index);
       a = overflowBlocks.chunk(address);
       at = overflowBlocks.offset(address);
       consumed += bits;
     }
     if (n > 0) {
-      consumed += a[at + 1] - directoryBits(n - 1);
+      consumed += Buffers.get(a, at + 1) - directoryBits(n - 1);
     }
     page = address;
     chunk = a;
@@ -326,20 +327,20 @@ public abstract class HashTable {
   }
 
   private void fill(int directory, int from, int count, int address) {
-    byte[] a = overflowBlocks.chunk(directory);
+    ByteBuffer a = overflowBlocks.chunk(directory);
     int at = overflowBlocks.offset(directory) + HEAD;
     for (int i = from; i < from + count; i++) {
-      Bytes.putInt(a, at + 4 * i, address);
+      Buffers.putInt(a, at + 4 * i, address);
     }
   }
 
   private int newDirectory(int bits) {
     int bytes = HEAD + (4 << bits);
     int address = overflowBlocks.allocate(bytes);
-    byte[] a = overflowBlocks.chunk(address);
+    ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    a[at] = DIRECTORY;
-    a[at + 1] = (byte) bits;
+    Buffers.put(a, at, (byte) DIRECTORY);
+    Buffers.put(a, at + 1, (byte) bits);
     return address;
   }
 
@@ -387,40 +388,40 @@ public abstract class HashTable {
    */
   private static boolean prefetchDirectory(Arena arena, long hash, long[] places, int i) {
     int address = (int) places[i];
-    byte[] a = arena.chunkOrNull(address);
+    ByteBuffer a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || a[at] != DIRECTORY) {
+    if (a == null || address == 0 || Buffers.get(a, at) != DIRECTORY) {
       return false;
     }
     int consumed = (int) (places[i] >>> 32);
-    int bits = a[at + 1];
-    int child = Bytes.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
+    int bits = Buffers.get(a, at + 1);
+    int child = Buffers.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
     places[i] = child & 0xffffffffL | (long) (consumed + bits) << 32;
     return true;
   }
 
   /** Reads two cache lines of a page's first cell with a tag. */
   private static int prefetchCell(Arena arena, int address, int tag) {
-    byte[] a = arena.chunkOrNull(address);
+    ByteBuffer a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
-    if (a == null || address == 0 || a[at] == DIRECTORY) {
+    if (a == null || address == 0 || Buffers.get(a, at) == DIRECTORY) {
       return 0;
     }
     int cells = cells(a, at);
     int slots = slots(a, at);
     long pattern = (tag & 0xff) * LOW_BITS;
     for (int i = 0; i < cells; i += 8) {
-      long word = Bytes.getLong(a, at + HEAD + i) ^ pattern;
+      long word = Buffers.getLong(a, at + HEAD + i) ^ pattern;
       long zeros = word - LOW_BITS & ~word & HIGH_BITS;
       if (zeros != 0) {
         int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
-        if (a[at] == EVEN_PAGE) {
+        if (Buffers.get(a, at) == EVEN_PAGE) {
           int data = at + HEAD + slots;
-          return prefetchBlock(arena, Bytes.getInt(a, data + EVEN_CELL * slot))
-              + a[data + EVEN_CELL * (cells - 1)]; // replaces the removed one
+          return prefetchBlock(arena, Buffers.getInt(a, data + EVEN_CELL * slot))
+              + Buffers.get(a, data + EVEN_CELL * (cells - 1)); // replaces the removed one
         }
-        int cell = at + HEAD + 3 * slots + Bytes.getShort(a, at + HEAD + slots + 2 * slot);
-        return a[cell] + a[Math.min(cell + CACHE_LINE, a.length - 1)];
+        int cell = at + HEAD + 3 * slots + Buffers.getShort(a, at + HEAD + slots + 2 * slot);
+        return Buffers.get(a, cell) + Buffers.get(a, Math.min(cell + CACHE_LINE, a.capacity() - 1));
       }
     }
     return 0;
@@ -428,27 +429,27 @@ public abstract class HashTable {
 
   /** Reads the start of the block that a fixed-size cell refers to. */
   private static int prefetchBlock(Arena arena, int address) {
-    byte[] a = arena.chunkOrNull(address);
-    return a == null ? 0 : a[arena.offsetOrAny(address)];
+    ByteBuffer a = arena.chunkOrNull(address);
+    return a == null ? 0 : Buffers.get(a, arena.offsetOrAny(address));
   }
 
   // ---- cells
 
   /** Looks up a key's cell. */
-  public boolean find(long ofHash, byte[] key, int off, int len) {
+  public boolean find(long ofHash, ByteBuffer key, int off, int len) {
     hash = ofHash;
     if (root() == 0) {
       return false;
     }
     descend(ofHash);
-    byte[] a = chunk;
+    ByteBuffer a = chunk;
     int tags = base + HEAD;
     int cells = cells(a, base);
     int slots = slots(a, base);
     int data = base + dataStart(slots);
     long pattern = (ofHash & 0xff) * LOW_BITS;
     for (int i = 0; i < cells; i += 8) {
-      long word = Bytes.getLong(a, tags + i) ^ pattern;
+      long word = Buffers.getLong(a, tags + i) ^ pattern;
       for (long zeros = word - LOW_BITS & ~word & HIGH_BITS; zeros != 0; zeros &= zeros - 1) {
         int at = i + (Long.numberOfTrailingZeros(zeros) >> 3);
         if (at >= cells) {
@@ -467,13 +468,13 @@ public abstract class HashTable {
   /**
    * Adds a cell for a key known to be absent; the caller must write the payload at once.
    *
-   * @throws StoreFullException when there is no room; the table is unchanged then
+   * @throws NoMemoryException when there is no room; the table is unchanged then
    */
   public void insert(long ofHash, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
     try {
-      makeRoom(ofHash, cellBytes(payload));
-    } catch (StoreFullException full) {
+      preparePage(ofHash, cellBytes(payload));
+    } catch (NoMemoryException full) {
       if (far != 0) {
         overflowBlocks.free(far, payload);
       }
@@ -497,7 +498,7 @@ public abstract class HashTable {
       payloadChunk = chunk;
       payloadOffset = behind;
     } else {
-      Bytes.putInt(chunk, behind, far);
+      Buffers.putInt(chunk, behind, far);
       payloadChunk = overflowBlocks.chunk(far);
       payloadOffset = overflowBlocks.offset(far);
     }
@@ -507,9 +508,9 @@ public abstract class HashTable {
    * Changes the payload length of an existing key's cell; the caller must write the whole payload
    * at once, including the key. The key must not be in the table's memory.
    *
-   * @throws StoreFullException when there is no room; the table is unchanged then
+   * @throws NoMemoryException when there is no room; the table is unchanged then
    */
-  void resize(long ofHash, byte[] key, int off, int len, int payload) {
+  void resize(long ofHash, ByteBuffer key, int off, int len, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
     find(ofHash, key, off, len);
     if (cellBytes(payload) <= cellBytes(payloadLength)) {
@@ -517,8 +518,8 @@ public abstract class HashTable {
       shrinkPage(cellBytes(payload));
     } else {
       try {
-        makeRoom(ofHash, cellBytes(payload));
-      } catch (StoreFullException full) {
+        preparePage(ofHash, cellBytes(payload));
+      } catch (NoMemoryException full) {
         if (far != 0) {
           overflowBlocks.free(far, payload);
         }
@@ -539,28 +540,28 @@ public abstract class HashTable {
 
   /** Removes the current cell from its page. */
   private void cut() {
-    byte[] a = chunk;
+    ByteBuffer a = chunk;
     int slots = slots(a, base);
     int data = base + dataStart(slots);
     if (cellSize != 0) {
       int last = cells(a, base) - 1;
-      a[base + HEAD + slot] = a[base + HEAD + last];
-      Bytes.putInt(a, data + slot * EVEN_CELL, Bytes.getInt(a, data + last * EVEN_CELL));
-      a[base + 2] = (byte) last;
-      Bytes.putShort(a, base + 6, last * cellSize);
+      Buffers.put(a, base + HEAD + slot, Buffers.get(a, base + HEAD + last));
+      Buffers.putInt(a, data + slot * EVEN_CELL, Buffers.getInt(a, data + last * EVEN_CELL));
+      Buffers.put(a, base + 2, (byte) last);
+      Buffers.putShort(a, base + 6, last * cellSize);
       return;
     }
     int from = cellOffset(a, base, slots, slot);
     int bytes = cellBytesAt(a, data + from);
     long head = Varint.get(a, data + from);
     if ((head & 1) != 0) {
-      overflowBlocks.free(Bytes.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
+      overflowBlocks.free(Buffers.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
     }
     int rest = dataBytes(a, base) - bytes;
-    System.arraycopy(a, data + from + bytes, a, data + from, rest - from);
+    Buffers.copy(a, data + from + bytes, a, data + from, rest - from);
     overflowBlocks.wipe(page, data - base + rest, data - base + rest + bytes);
     int last = cells(a, base) - 1;
-    a[base + HEAD + slot] = a[base + HEAD + last];
+    Buffers.put(a, base + HEAD + slot, Buffers.get(a, base + HEAD + last));
     setCellOffset(a, base, slots, slot, cellOffset(a, base, slots, last));
     for (int i = 0; i < last; i++) {
       int offset = cellOffset(a, base, slots, i);
@@ -568,14 +569,14 @@ public abstract class HashTable {
         setCellOffset(a, base, slots, i, offset - bytes);
       }
     }
-    a[base + 2] = (byte) last;
-    Bytes.putShort(a, base + 6, rest);
+    Buffers.put(a, base + 2, (byte) last);
+    Buffers.putShort(a, base + 6, rest);
   }
 
   // ---- growing
 
   /** Descends to the page for a hash, and makes sure that a cell fits there. */
-  private void makeRoom(long toHash, int bytes) {
+  private void preparePage(long toHash, int bytes) {
     if (root() == 0) {
       overflowBlocks.putInt(rootField, newPage(0, SLOTS_STEP, dataFor(1, bytes)));
       addPages(1);
@@ -619,18 +620,18 @@ public abstract class HashTable {
   private void rebuild(int slots, int data) {
     int fresh = newPage(bits(chunk, base), slots, data);
     chunk = overflowBlocks.chunk(page);
-    byte[] a = overflowBlocks.chunk(fresh);
+    ByteBuffer a = overflowBlocks.chunk(fresh);
     int at = overflowBlocks.offset(fresh);
     int cells = cells(chunk, base);
     int oldSlots = slots(chunk, base);
     int used = dataBytes(chunk, base);
-    a[at + 2] = (byte) cells;
-    Bytes.putShort(a, at + 6, used);
-    System.arraycopy(chunk, base + HEAD, a, at + HEAD, cells);
+    Buffers.put(a, at + 2, (byte) cells);
+    Buffers.putShort(a, at + 6, used);
+    Buffers.copy(chunk, base + HEAD, a, at + HEAD, cells);
     if (cellSize == 0) {
-      System.arraycopy(chunk, base + HEAD + oldSlots, a, at + HEAD + slots, 2 * cells);
+      Buffers.copy(chunk, base + HEAD + oldSlots, a, at + HEAD + slots, 2 * cells);
     }
-    System.arraycopy(chunk, base + dataStart(oldSlots), a, at + dataStart(slots), used);
+    Buffers.copy(chunk, base + dataStart(oldSlots), a, at + dataStart(slots), used);
     link(fresh, bits(a, at));
     freePage(page);
     page = fresh;
@@ -641,7 +642,7 @@ public abstract class HashTable {
   /** Splits the current page by the next bit of the hash. */
   private void split() {
     if (depth == DEPTH_MAX) {
-      throw new StoreFullException("too many members of one hash");
+      throw new NoMemoryException("too many members of one hash");
     }
     long upper = upperHalf();
     int cells = cells(chunk, base);
@@ -665,7 +666,7 @@ public abstract class HashTable {
       int lowerCells = cells - upperCells;
       low = newPage(newBits, roundSlots(lowerCells + 1), dataFor(lowerCells + 1, lowerData));
       high = newPage(newBits, roundSlots(upperCells + 1), dataFor(upperCells + 1, upperData));
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (low != 0) {
         freePage(low);
       }
@@ -724,13 +725,14 @@ public abstract class HashTable {
   private void setDirectoryBits(int level, int bits) {
     int old = directories[level];
     int fresh = newDirectory(bits);
-    byte[] from = overflowBlocks.chunk(old);
-    byte[] to = overflowBlocks.chunk(fresh);
+    ByteBuffer from = overflowBlocks.chunk(old);
+    ByteBuffer to = overflowBlocks.chunk(fresh);
     int fromAt = overflowBlocks.offset(old) + HEAD;
     int toAt = overflowBlocks.offset(fresh) + HEAD;
     boolean doubles = bits > bits(from, fromAt - HEAD);
     for (int i = 0; i < 1 << bits; i++) {
-      Bytes.putInt(to, toAt + 4 * i, Bytes.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
+      Buffers.putInt(
+          to, toAt + 4 * i, Buffers.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
     }
     linkDirectory(level, fresh);
     freeDirectory(old);
@@ -753,11 +755,11 @@ public abstract class HashTable {
     int slots = slots(chunk, base);
     for (int i = 0; i < cells; i++) {
       int to = (upper >>> i & 1) != 0 ? high : low;
-      byte[] a = overflowBlocks.chunk(to);
+      ByteBuffer a = overflowBlocks.chunk(to);
       int from = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
       int bytes = cellBytesAt(chunk, from);
-      int at = append(a, overflowBlocks.offset(to), chunk[base + HEAD + i], bytes);
-      System.arraycopy(chunk, from, a, at, bytes);
+      int at = append(a, overflowBlocks.offset(to), Buffers.get(chunk, base + HEAD + i), bytes);
+      Buffers.copy(chunk, from, a, at, bytes);
     }
   }
 
@@ -774,7 +776,7 @@ public abstract class HashTable {
       if (levels > 0 && cells <= MERGED_CELLS_MAX / 2 && merge()) {
         return;
       }
-    } catch (StoreFullException full) { // they stay separate
+    } catch (NoMemoryException full) { // they stay separate
       return;
     }
     shrinkPage(0);
@@ -788,7 +790,7 @@ public abstract class HashTable {
     if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
       try {
         rebuild(slots, dataFor(cells + 1, data));
-      } catch (StoreFullException full) { // it stays as it is
+      } catch (NoMemoryException full) { // it stays as it is
       }
     }
   }
@@ -800,11 +802,11 @@ public abstract class HashTable {
     int run = 1 << directoryBits(level) - bits;
     int from = indices[level] & -run;
     int neighbour = addressAt(directories[level], from ^ run);
-    byte[] a = overflowBlocks.chunk(neighbour);
+    ByteBuffer a = overflowBlocks.chunk(neighbour);
     int at = overflowBlocks.offset(neighbour);
     int cells = cells(chunk, base);
     int data = dataBytes(chunk, base);
-    if (a[at] == DIRECTORY
+    if (Buffers.get(a, at) == DIRECTORY
         || bits(a, at) != bits
         || cells + cells(a, at) > MERGED_CELLS_MAX
         || data + dataBytes(a, at) > MERGED_DATA_MAX) {
@@ -836,7 +838,7 @@ public abstract class HashTable {
     int bits = directoryBits(level);
     if (bits == 1) {
       int ofParent = level == 0 ? 0 : directoryBits(level - 1);
-      overflowBlocks.chunk(merged)[overflowBlocks.offset(merged) + 1] = (byte) ofParent;
+      overflowBlocks.chunk(merged).put(overflowBlocks.offset(merged) + 1, (byte) ofParent);
       linkDirectory(level, merged);
       freeDirectory(directory);
       return;
@@ -850,7 +852,7 @@ public abstract class HashTable {
   }
 
   private int addressAt(int directory, int index) {
-    return Bytes.getInt(
+    return Buffers.getInt(
         overflowBlocks.chunk(directory), overflowBlocks.offset(directory) + HEAD + 4 * index);
   }
 
@@ -865,9 +867,9 @@ public abstract class HashTable {
   }
 
   private void freeBelow(int address) {
-    byte[] a = overflowBlocks.chunk(address);
+    ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    if (a[at] == DIRECTORY) {
+    if (Buffers.get(a, at) == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
         int child = addressAt(address, i);
@@ -882,7 +884,7 @@ public abstract class HashTable {
       int cell = at + dataStart(slots) + cellOffset(a, at, slots, i);
       long head = Varint.get(a, cell);
       if ((head & 1) != 0) {
-        overflowBlocks.free(Bytes.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
+        overflowBlocks.free(Buffers.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
       }
     }
     freePage(address);
@@ -890,9 +892,9 @@ public abstract class HashTable {
 
   /** How many neighboring addresses of a directory refer to a child. */
   private int runOf(int child, int bits) {
-    byte[] a = overflowBlocks.chunk(child);
+    ByteBuffer a = overflowBlocks.chunk(child);
     int at = overflowBlocks.offset(child);
-    return a[at] == DIRECTORY ? 1 : 1 << bits - bits(a, at);
+    return Buffers.get(a, at) == DIRECTORY ? 1 : 1 << bits - bits(a, at);
   }
 
   // ---- defragmentation
@@ -942,9 +944,9 @@ public abstract class HashTable {
   }
 
   private void forEachBelow(int address, ElementVisitor visitor) {
-    byte[] a = overflowBlocks.chunk(address);
+    ByteBuffer a = overflowBlocks.chunk(address);
     int at = overflowBlocks.offset(address);
-    if (a[at] == DIRECTORY) {
+    if (Buffers.get(a, at) == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
         int child = addressAt(address, i);

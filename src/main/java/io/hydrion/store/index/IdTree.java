@@ -1,10 +1,11 @@
 package io.hydrion.store.index;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * A B+-tree in the blocks of a value, from IDs (pairs of unsigned 64-bit numbers) to values of a
@@ -49,7 +50,7 @@ public final class IdTree {
   private final int[] slots = new int[LEVELS_MAX];
 
   // The leaf of the cursor.
-  private byte[] chunk = Bytes.EMPTY;
+  private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
 
   public IdTree(OverflowBlocks overflow, int valueBytes) {
@@ -71,14 +72,14 @@ public final class IdTree {
   private int getInt(int at) {
     return block == 0
         ? overflow.getInt(field + at)
-        : Bytes.getInt(overflow.chunk(block), overflow.offset(block) + field + at);
+        : Buffers.getInt(overflow.chunk(block), overflow.offset(block) + field + at);
   }
 
   private void putInt(int at, int value) {
     if (block == 0) {
       overflow.putInt(field + at, value);
     } else {
-      Bytes.putInt(overflow.chunk(block), overflow.offset(block) + field + at, value);
+      Buffers.putInt(overflow.chunk(block), overflow.offset(block) + field + at, value);
     }
   }
 
@@ -86,7 +87,7 @@ public final class IdTree {
   public long size() {
     return block == 0
         ? overflow.getLong(field + SIZE)
-        : Bytes.getLong(overflow.chunk(block), overflow.offset(block) + field + SIZE);
+        : Buffers.getLong(overflow.chunk(block), overflow.offset(block) + field + SIZE);
   }
 
   private void addSize(long n) {
@@ -94,7 +95,7 @@ public final class IdTree {
     if (block == 0) {
       overflow.putLong(field + SIZE, size);
     } else {
-      Bytes.putLong(overflow.chunk(block), overflow.offset(block) + field + SIZE, size);
+      Buffers.putLong(overflow.chunk(block), overflow.offset(block) + field + SIZE, size);
     }
   }
 
@@ -113,8 +114,8 @@ public final class IdTree {
 
   // ---- nodes
 
-  private static int count(byte[] a, int at) {
-    return Bytes.getShort(a, at);
+  private static int count(ByteBuffer a, int at) {
+    return Buffers.getShort(a, at);
   }
 
   private int count(int node) {
@@ -122,11 +123,11 @@ public final class IdTree {
   }
 
   private void setCount(int node, int n) {
-    Bytes.putShort(overflow.chunk(node), overflow.offset(node), n);
+    Buffers.putShort(overflow.chunk(node), overflow.offset(node), n);
   }
 
   private int room(int node) {
-    return Bytes.getShort(overflow.chunk(node), overflow.offset(node) + 2);
+    return Buffers.getShort(overflow.chunk(node), overflow.offset(node) + 2);
   }
 
   private int stride(int level) {
@@ -139,8 +140,8 @@ public final class IdTree {
 
   private int newNode(int level, int entries) {
     int address = overflow.allocate(nodeBytes(level, entries));
-    byte[] a = overflow.chunk(address);
-    Bytes.putLong(a, overflow.offset(address), (long) entries << 16);
+    ByteBuffer a = overflow.chunk(address);
+    Buffers.putLong(a, overflow.offset(address), (long) entries << 16);
     return address;
   }
 
@@ -153,20 +154,20 @@ public final class IdTree {
   }
 
   private int child(int node, int level, int slot) {
-    return Bytes.getInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES);
+    return Buffers.getInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES);
   }
 
   private void setChild(int node, int level, int slot, int address) {
-    Bytes.putInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES, address);
+    Buffers.putInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES, address);
   }
 
-  private static int compare(byte[] a, int at, long ms, long seq) {
-    int order = Long.compareUnsigned(Bytes.getLong(a, at), ms);
-    return order != 0 ? order : Long.compareUnsigned(Bytes.getLong(a, at + 8), seq);
+  private static int compare(ByteBuffer a, int at, long ms, long seq) {
+    int order = Long.compareUnsigned(Buffers.getLong(a, at), ms);
+    return order != 0 ? order : Long.compareUnsigned(Buffers.getLong(a, at + 8), seq);
   }
 
   /** How many entries of a node have an ID below the given one, or, if requested, equal to it. */
-  private static int rank(byte[] a, int at, int stride, long ms, long seq, boolean orEqual) {
+  private static int rank(ByteBuffer a, int at, int stride, long ms, long seq, boolean orEqual) {
     int high = count(a, at);
     int bound = orEqual ? 0 : -1;
     int entries = at + ENTRIES;
@@ -197,7 +198,7 @@ public final class IdTree {
   private void descend(long ms, long seq) {
     int address = root();
     for (int level = height(); level > 0; level--) {
-      byte[] a = overflow.chunk(address);
+      ByteBuffer a = overflow.chunk(address);
       int at = overflow.offset(address);
       int slot = Math.max(0, rank(a, at, ID_BYTES + 4, ms, seq, true) - 1);
       nodes[level] = address;
@@ -214,15 +215,15 @@ public final class IdTree {
 
   /** The first half of the ID at the cursor. */
   public long ms() {
-    return Bytes.getLong(chunk, entry());
+    return Buffers.getLong(chunk, entry());
   }
 
   public long seq() {
-    return Bytes.getLong(chunk, entry() + 8);
+    return Buffers.getLong(chunk, entry() + 8);
   }
 
   /** The array that contains the value at the cursor. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return chunk;
   }
 
@@ -333,7 +334,7 @@ public final class IdTree {
    * Adds an ID, or finds an existing one, and moves the cursor there; the caller writes the value.
    *
    * @return whether the ID is new
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
   public boolean insert(long ms, long seq) {
     if (root() == 0) {
@@ -363,13 +364,13 @@ public final class IdTree {
 
   /** Inserts an entry into a node that has room, and writes its ID. */
   private void open(int node, int level, int slot, long ms, long seq) {
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = entryAt(node, level, slot);
     int stride = stride(level);
     int n = count(node);
-    System.arraycopy(a, at, a, at + stride, (n - slot) * stride);
-    Bytes.putLong(a, at, ms);
-    Bytes.putLong(a, at + 8, seq);
+    Buffers.copy(a, at, a, at + stride, (n - slot) * stride);
+    Buffers.putLong(a, at, ms);
+    Buffers.putLong(a, at + 8, seq);
     setCount(node, n + 1);
   }
 
@@ -386,7 +387,7 @@ public final class IdTree {
   }
 
   private void copyEntries(int from, int fromSlot, int to, int toSlot, int n, int level) {
-    System.arraycopy(
+    Buffers.copy(
         overflow.chunk(from),
         entryAt(from, level, fromSlot),
         overflow.chunk(to),
@@ -420,10 +421,10 @@ public final class IdTree {
       if (level > 0) {
         setChild(into, level, at, child);
       }
-      byte[] a = overflow.chunk(right);
+      ByteBuffer a = overflow.chunk(right);
       int first = entryAt(right, level, 0);
-      ms = Bytes.getLong(a, first);
-      seq = Bytes.getLong(a, first + 8);
+      ms = Buffers.getLong(a, first);
+      seq = Buffers.getLong(a, first + 8);
       child = right;
       slot = slots[level + 1] + 1;
     }
@@ -448,7 +449,7 @@ public final class IdTree {
       for (; made < levels; made++) {
         fresh[made] = newNode(made, NODE_MAX);
       }
-    } catch (StoreFullException noRoom) {
+    } catch (NoMemoryException noRoom) {
       for (int level = 0; level < made; level++) {
         freeNode(fresh[level], level);
       }
@@ -467,11 +468,11 @@ public final class IdTree {
   }
 
   private void close(int node, int level, int slot) {
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = entryAt(node, level, slot);
     int stride = stride(level);
     int n = count(node) - 1;
-    System.arraycopy(a, at + stride, a, at, (n - slot) * stride);
+    Buffers.copy(a, at + stride, a, at, (n - slot) * stride);
     setCount(node, n);
   }
 
@@ -507,7 +508,7 @@ public final class IdTree {
       try {
         nodes[0] = node;
         resizeRootLeaf(room(node) / 2);
-      } catch (StoreFullException full) { // it stays as it is
+      } catch (NoMemoryException full) { // it stays as it is
       }
     }
   }
@@ -533,9 +534,9 @@ public final class IdTree {
     int more = count(right);
     copyEntries(right, 0, left, n, more, level);
     if (level > 0) { // the first entry's ID becomes relevant
-      byte[] from = overflow.chunk(parent);
+      ByteBuffer from = overflow.chunk(parent);
       int at = entryAt(parent, level + 1, slot + 1);
-      System.arraycopy(from, at, overflow.chunk(left), entryAt(left, level, n), ID_BYTES);
+      Buffers.copy(from, at, overflow.chunk(left), entryAt(left, level, n), ID_BYTES);
     }
     setCount(left, n + more);
     freeNode(right, level);
@@ -609,19 +610,19 @@ public final class IdTree {
   /** Checks that the IDs below a node are within the given bounds. */
   private boolean isSound(
       int node, int level, long lowMs, long lowSeq, long highMs, long highSeq, long[] seen) {
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int n = count(node);
     boolean sound = n > 0 && n <= room(node);
     for (int i = 0; i < n && sound; i++) {
       int at = entryAt(node, level, i);
       boolean free = level > 0 && i == 0;
-      long ms = free ? lowMs : Bytes.getLong(a, at);
-      long seq = free ? lowSeq : Bytes.getLong(a, at + 8);
+      long ms = free ? lowMs : Buffers.getLong(a, at);
+      long seq = free ? lowSeq : Buffers.getLong(a, at + 8);
       sound = free || (compare(a, at, lowMs, lowSeq) >= 0 && compare(a, at, highMs, highSeq) <= 0);
       if (level > 0) {
         boolean isLast = i + 1 == n;
-        long toMs = isLast ? highMs : Bytes.getLong(a, entryAt(node, level, i + 1));
-        long toSeq = isLast ? highSeq : Bytes.getLong(a, entryAt(node, level, i + 1) + 8);
+        long toMs = isLast ? highMs : Buffers.getLong(a, entryAt(node, level, i + 1));
+        long toSeq = isLast ? highSeq : Buffers.getLong(a, entryAt(node, level, i + 1) + 8);
         sound &= isSound(child(node, level, i), level - 1, ms, seq, toMs, toSeq, seen);
       } else {
         seen[0]++;

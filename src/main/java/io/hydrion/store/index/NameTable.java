@@ -1,11 +1,11 @@
 package io.hydrion.store.index;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * The named blocks of a value, sorted by name: a sorted array of addresses, suitable for hundreds
@@ -44,40 +44,40 @@ public final class NameTable {
   private int table() {
     return block == 0
         ? overflow.getInt(field)
-        : Bytes.getInt(overflow.chunk(block), overflow.offset(block) + field);
+        : Buffers.getInt(overflow.chunk(block), overflow.offset(block) + field);
   }
 
   private void setTable(int address) {
     if (block == 0) {
       overflow.putInt(field, address);
     } else {
-      Bytes.putInt(overflow.chunk(block), overflow.offset(block) + field, address);
+      Buffers.putInt(overflow.chunk(block), overflow.offset(block) + field, address);
     }
   }
 
   public int size() {
     int table = table();
-    return table == 0 ? 0 : Bytes.getInt(overflow.chunk(table), overflow.offset(table) + 4);
+    return table == 0 ? 0 : Buffers.getInt(overflow.chunk(table), overflow.offset(table) + 4);
   }
 
   /** The block with this rank in the order of names. */
   public int get(int rank) {
     int table = table();
-    return Bytes.getInt(overflow.chunk(table), overflow.offset(table) + HEAD + 4 * rank);
+    return Buffers.getInt(overflow.chunk(table), overflow.offset(table) + HEAD + 4 * rank);
   }
 
   public int nameLength(int named) {
-    return Bytes.getInt(overflow.chunk(named), overflow.offset(named));
+    return Buffers.getInt(overflow.chunk(named), overflow.offset(named));
   }
 
-  private int compare(int named, byte[] name, int off, int len) {
-    byte[] a = overflow.chunk(named);
+  private int compare(int named, ByteBuffer name, int off, int len) {
+    ByteBuffer a = overflow.chunk(named);
     int at = overflow.offset(named) + nameOffset;
-    return Bytes.compare(a, at, nameLength(named), name, off, len);
+    return Buffers.compare(a, at, nameLength(named), name, off, len);
   }
 
   /** The rank of a name; if it does not exist, -1 minus the rank that it would have. */
-  public int rank(byte[] name, int off, int len) {
+  public int rank(ByteBuffer name, int off, int len) {
     int low = 0;
     int high = size();
     while (low < high) {
@@ -96,7 +96,7 @@ public final class NameTable {
   }
 
   /** The block with a name; 0 when there is none. */
-  public int find(byte[] name, int off, int len) {
+  public int find(ByteBuffer name, int off, int len) {
     int rank = rank(name, off, len);
     return rank < 0 ? 0 : get(rank);
   }
@@ -105,37 +105,37 @@ public final class NameTable {
    * Creates a block with a name at a rank, with all other bytes 0. Nothing has changed when there
    * is no room.
    */
-  public int add(int rank, byte[] name, int off, int len) {
+  public int add(int rank, ByteBuffer name, int off, int len) {
     if (len > Arena.BLOCK_MAX - nameOffset) {
-      throw new StoreFullException("a name holds at most 2 GiB");
+      throw new NoMemoryException("a name holds at most 2 GiB");
     }
     int named = overflow.allocate(nameOffset + len);
     try {
-      makeRoom();
-    } catch (StoreFullException full) {
+      ensureCapacity();
+    } catch (NoMemoryException full) {
       overflow.free(named, nameOffset + len);
       throw full;
     }
-    byte[] a = overflow.chunk(named);
+    ByteBuffer a = overflow.chunk(named);
     int at = overflow.offset(named);
-    Arrays.fill(a, at, at + nameOffset, (byte) 0);
-    Bytes.putInt(a, at, len);
-    System.arraycopy(name, off, a, at + nameOffset, len);
+    Buffers.fill(a, at, at + nameOffset, (byte) 0);
+    Buffers.putInt(a, at, len);
+    Buffers.copy(name, off, a, at + nameOffset, len);
     int table = table();
-    byte[] t = overflow.chunk(table);
+    ByteBuffer t = overflow.chunk(table);
     int head = overflow.offset(table);
-    int n = Bytes.getInt(t, head + 4);
+    int n = Buffers.getInt(t, head + 4);
     int place = head + HEAD + 4 * rank;
-    System.arraycopy(t, place, t, place + 4, 4 * (n - rank));
-    Bytes.putInt(t, place, named);
-    Bytes.putInt(t, head + 4, n + 1);
+    Buffers.copy(t, place, t, place + 4, 4 * (n - rank));
+    Buffers.putInt(t, place, named);
+    Buffers.putInt(t, head + 4, n + 1);
     return named;
   }
 
-  private void makeRoom() {
+  private void ensureCapacity() {
     int old = table();
     int n = size();
-    int room = old == 0 ? 0 : Bytes.getInt(overflow.chunk(old), overflow.offset(old));
+    int room = old == 0 ? 0 : Buffers.getInt(overflow.chunk(old), overflow.offset(old));
     if (n < room) {
       return;
     }
@@ -144,12 +144,12 @@ public final class NameTable {
 
   private void resize(int old, int n, int room) {
     int table = overflow.allocate(HEAD + 4 * room);
-    byte[] t = overflow.chunk(table);
+    ByteBuffer t = overflow.chunk(table);
     int head = overflow.offset(table);
-    Bytes.putInt(t, head, room);
-    Bytes.putInt(t, head + 4, n);
+    Buffers.putInt(t, head, room);
+    Buffers.putInt(t, head + 4, n);
     if (old != 0) {
-      System.arraycopy(overflow.chunk(old), overflow.offset(old) + HEAD, t, head + HEAD, 4 * n);
+      Buffers.copy(overflow.chunk(old), overflow.offset(old) + HEAD, t, head + HEAD, 4 * n);
       freeTable(old);
     }
     setTable(table);
@@ -160,28 +160,28 @@ public final class NameTable {
   }
 
   private int tableBytes(int table) {
-    return HEAD + 4 * Bytes.getInt(overflow.chunk(table), overflow.offset(table));
+    return HEAD + 4 * Buffers.getInt(overflow.chunk(table), overflow.offset(table));
   }
 
   /** Frees a block and removes its name. */
   public void remove(int rank) {
     int table = table();
-    byte[] t = overflow.chunk(table);
+    ByteBuffer t = overflow.chunk(table);
     int head = overflow.offset(table);
-    int n = Bytes.getInt(t, head + 4) - 1;
+    int n = Buffers.getInt(t, head + 4) - 1;
     int place = head + HEAD + 4 * rank;
-    int named = Bytes.getInt(t, place);
-    System.arraycopy(t, place + 4, t, place, 4 * (n - rank));
-    Bytes.putInt(t, head + 4, n);
+    int named = Buffers.getInt(t, place);
+    Buffers.copy(t, place + 4, t, place, 4 * (n - rank));
+    Buffers.putInt(t, head + 4, n);
     overflow.free(named, nameOffset + nameLength(named));
-    int room = Bytes.getInt(t, head);
+    int room = Buffers.getInt(t, head);
     if (n == 0) {
       freeTable(table);
       setTable(0);
     } else if (room > ROOM_MIN && n <= room / 4) {
       try {
         resize(table, n, room / 2);
-      } catch (StoreFullException full) { // it stays as it is
+      } catch (NoMemoryException full) { // it stays as it is
       }
     }
   }

@@ -1,9 +1,11 @@
 package io.hydrion.store.list;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 
 /**
  * The elements of a list, concatenated in a byte array. Each is enclosed by its length on both
@@ -20,13 +22,13 @@ final class ListElements {
   static int size(int length) {
     long size = 2L * Varint.size(length) + length;
     if (size > Arena.BLOCK_MAX / 2) {
-      throw new StoreFullException("a list element holds at most 1 GiB");
+      throw new NoMemoryException("a list element holds at most 1 GiB");
     }
     return (int) size;
   }
 
   /** The length of the element that starts at a position. */
-  static int length(byte[] a, int at) {
+  static int length(ByteBuffer a, int at) {
     return (int) Varint.get(a, at);
   }
 
@@ -36,15 +38,15 @@ final class ListElements {
   }
 
   /** The length of the element that ends at a position. */
-  static int lengthBefore(byte[] a, int end) {
-    int b = a[end - 1];
+  static int lengthBefore(ByteBuffer a, int end) {
+    int b = Buffers.get(a, end - 1);
     if (b >= 0) {
       return b;
     }
     int n = b & 0x7f;
     int i = end - 2;
     for (int shift = 7; ; shift += 7) {
-      b = a[i--];
+      b = Buffers.get(a, i--);
       n |= (b & 0x7f) << shift;
       if (b >= 0) {
         return n;
@@ -53,29 +55,29 @@ final class ListElements {
   }
 
   /** Writes an element, and returns the position after it. */
-  static int put(byte[] a, int at, byte[] from, int off, int length) {
+  static int put(ByteBuffer a, int at, ByteBuffer from, int off, int length) {
     if (length < 1 << 7) {
-      a[at] = (byte) length;
-      System.arraycopy(from, off, a, at + 1, length);
-      a[at + 1 + length] = (byte) length;
+      Buffers.put(a, at, (byte) length);
+      Buffers.copy(from, off, a, at + 1, length);
+      Buffers.put(a, at + 1 + length, (byte) length);
       return at + length + 2;
     }
     int body = Varint.put(a, at, length);
-    System.arraycopy(from, off, a, body, length);
+    Buffers.copy(from, off, a, body, length);
     int end = body + length + (body - at);
     int rest = length;
     for (int i = end - 1; ; i--) {
       if (rest < 1 << 7) {
-        a[i] = (byte) rest;
+        Buffers.put(a, i, (byte) rest);
         return end;
       }
-      a[i] = (byte) (rest | 0x80);
+      Buffers.put(a, i, (byte) (rest | 0x80));
       rest >>>= 7;
     }
   }
 
   /** The start of the n-th element after a position. */
-  static int skip(byte[] a, int from, long n) {
+  static int skip(ByteBuffer a, int from, long n) {
     int at = from;
     for (long i = 0; i < n; i++) {
       at += size(length(a, at));
@@ -84,7 +86,7 @@ final class ListElements {
   }
 
   /** The start of the n-th element before a position. */
-  static int skipBack(byte[] a, int end, long n) {
+  static int skipBack(ByteBuffer a, int end, long n) {
     int at = end;
     for (long i = 0; i < n; i++) {
       at -= size(lengthBefore(a, at));
@@ -93,12 +95,12 @@ final class ListElements {
   }
 
   /** The start of the element with a rank among {@code count}; searches from the nearer end. */
-  static int seek(byte[] a, int from, int end, long rank, long count) {
+  static int seek(ByteBuffer a, int from, int end, long rank, long count) {
     return rank <= count / 2 ? skip(a, from, rank) : skipBack(a, end, count - rank);
   }
 
   /** Passes up to {@code most} elements between two positions to the visitor; returns how many. */
-  static long visit(byte[] a, int from, int end, long most, ElementVisitor visitor) {
+  static long visit(ByteBuffer a, int from, int end, long most, ElementVisitor visitor) {
     long shown = 0;
     for (int at = from; at < end && shown < most; shown++) {
       int length = length(a, at);

@@ -3,13 +3,14 @@ package io.hydrion.store.list;
 import static io.hydrion.config.Directives.LIST_MAX_LISTPACK_SIZE;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * The linked nodes of a list that is too large for its record. There is a current element, which
@@ -122,11 +123,11 @@ final class ListNodes {
   }
 
   private int get(int ofNode, int field) {
-    return Bytes.getInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field);
+    return Buffers.getInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field);
   }
 
   private void put(int ofNode, int field, int value) {
-    Bytes.putInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field, value);
+    Buffers.putInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field, value);
   }
 
   private int used(int ofNode) {
@@ -135,7 +136,7 @@ final class ListNodes {
 
   // ---- the current element
 
-  byte[] bytes() {
+  ByteBuffer bytes() {
     return overflow.chunk(node);
   }
 
@@ -200,11 +201,11 @@ final class ListNodes {
   }
 
   private int placeOf(int ofNode, long rank) {
-    byte[] a = overflow.chunk(ofNode);
+    ByteBuffer a = overflow.chunk(ofNode);
     int base = overflow.offset(ofNode);
-    int from = base + Bytes.getInt(a, base + START);
-    int to = base + Bytes.getInt(a, base + END);
-    return ListElements.seek(a, from, to, rank, Bytes.getInt(a, base + COUNT)) - base;
+    int from = base + Buffers.getInt(a, base + START);
+    int to = base + Buffers.getInt(a, base + END);
+    return ListElements.seek(a, from, to, rank, Buffers.getInt(a, base + COUNT)) - base;
   }
 
   /** Selects the next element; false when there is none. */
@@ -233,11 +234,11 @@ final class ListNodes {
     int from = at;
     long left = n;
     for (int in = node; in != 0 && left > 0; ) {
-      byte[] a = overflow.chunk(in);
+      ByteBuffer a = overflow.chunk(in);
       int base = overflow.offset(in);
-      int end = base + Bytes.getInt(a, base + END);
+      int end = base + Buffers.getInt(a, base + END);
       left -= ListElements.visit(a, base + from, end, left, visitor);
-      in = Bytes.getInt(a, base + NEXT);
+      in = Buffers.getInt(a, base + NEXT);
       from = in == 0 ? 0 : get(in, START);
     }
   }
@@ -247,12 +248,12 @@ final class ListNodes {
   /** Inserts a new, empty node between two others, each of which may be 0. */
   private int insertNode(int before, int behind, int capacity, int start) {
     int fresh = overflow.allocate(capacity);
-    byte[] a = overflow.chunk(fresh);
+    ByteBuffer a = overflow.chunk(fresh);
     int base = overflow.offset(fresh);
-    Bytes.putInt(a, base + CAPACITY, capacity);
-    Bytes.putInt(a, base + COUNT, 0);
-    Bytes.putInt(a, base + START, start);
-    Bytes.putInt(a, base + END, start);
+    Buffers.putInt(a, base + CAPACITY, capacity);
+    Buffers.putInt(a, base + COUNT, 0);
+    Buffers.putInt(a, base + START, start);
+    Buffers.putInt(a, base + END, start);
     join(before, fresh);
     join(fresh, behind);
     return fresh;
@@ -279,7 +280,7 @@ final class ListNodes {
 
   /** Copies a node's elements to a position in another node. */
   private void copy(int from, int to, int place) {
-    System.arraycopy(
+    Buffers.copy(
         overflow.chunk(from),
         overflow.offset(from) + get(from, START),
         overflow.chunk(to),
@@ -323,39 +324,39 @@ final class ListNodes {
   // ---- the ends
 
   /** Adds an element at an end. */
-  void push(byte[] a, int off, int n, boolean front) {
+  void push(ByteBuffer a, int off, int n, boolean front) {
     int need = ListElements.size(n);
     int to = front ? first() : last();
     if (to == 0 || !hasRoom(to, need, front)) {
-      to = makeRoom(to, need, front);
+      to = extend(to, need, front);
     }
-    byte[] chunk = overflow.chunk(to);
+    ByteBuffer chunk = overflow.chunk(to);
     int base = overflow.offset(to);
-    Bytes.putInt(chunk, base + COUNT, Bytes.getInt(chunk, base + COUNT) + 1);
+    Buffers.putInt(chunk, base + COUNT, Buffers.getInt(chunk, base + COUNT) + 1);
     int field = base + (front ? START : END);
-    int place = Bytes.getInt(chunk, field);
+    int place = Buffers.getInt(chunk, field);
     if (front) {
-      Bytes.putInt(chunk, field, place - need);
+      Buffers.putInt(chunk, field, place - need);
       ListElements.put(chunk, base + place - need, a, off, n);
     } else {
-      Bytes.putInt(chunk, field, place + need);
+      Buffers.putInt(chunk, field, place + need);
       ListElements.put(chunk, base + place, a, off, n);
     }
     addSize(1);
   }
 
   private boolean hasRoom(int inNode, int need, boolean front) {
-    byte[] a = overflow.chunk(inNode);
+    ByteBuffer a = overflow.chunk(inNode);
     int base = overflow.offset(inNode);
     int room =
         front
-            ? Bytes.getInt(a, base + START) - HEAD
-            : Bytes.getInt(a, base + CAPACITY) - Bytes.getInt(a, base + END);
-    return room >= need && Bytes.getInt(a, base + COUNT) < countMax;
+            ? Buffers.getInt(a, base + START) - HEAD
+            : Buffers.getInt(a, base + CAPACITY) - Buffers.getInt(a, base + END);
+    return room >= need && Buffers.getInt(a, base + COUNT) < countMax;
   }
 
   /** Makes room at an end of the list, in the existing node or a new one; returns that node. */
-  private int makeRoom(int old, int need, boolean front) {
+  private int extend(int old, int need, boolean front) {
     if (old != 0 && fits(old, need)) {
       int capacity = get(old, CAPACITY);
       int used = used(old);
@@ -391,28 +392,28 @@ final class ListNodes {
   /** Removes the first or last element. */
   void pop(boolean front) {
     int from = front ? first() : last();
-    byte[] a = overflow.chunk(from);
+    ByteBuffer a = overflow.chunk(from);
     int base = overflow.offset(from);
-    int count = Bytes.getInt(a, base + COUNT);
+    int count = Buffers.getInt(a, base + COUNT);
     addSize(-1);
     if (count == 1) {
       removeNode(from);
       return;
     }
-    int start = Bytes.getInt(a, base + START);
-    int end = Bytes.getInt(a, base + END);
+    int start = Buffers.getInt(a, base + START);
+    int end = Buffers.getInt(a, base + END);
     if (front) {
       int gone = ListElements.size(ListElements.length(a, base + start));
       overflow.wipe(from, start, start + gone);
       start += gone;
-      Bytes.putInt(a, base + START, start);
+      Buffers.putInt(a, base + START, start);
     } else {
       int gone = ListElements.size(ListElements.lengthBefore(a, base + end));
       overflow.wipe(from, end - gone, end);
       end -= gone;
-      Bytes.putInt(a, base + END, end);
+      Buffers.putInt(a, base + END, end);
     }
-    Bytes.putInt(a, base + COUNT, count - 1);
+    Buffers.putInt(a, base + COUNT, count - 1);
     if (end - start < SMALL) {
       mergeSmall(from);
     }
@@ -426,25 +427,25 @@ final class ListNodes {
    * @return the new position of the bytes, or -1 when there is no room
    */
   private int resize(int inNode, int place, int old, int n) {
-    byte[] a = overflow.chunk(inNode);
+    ByteBuffer a = overflow.chunk(inNode);
     int base = overflow.offset(inNode);
-    int start = Bytes.getInt(a, base + START);
-    int end = Bytes.getInt(a, base + END);
+    int start = Buffers.getInt(a, base + START);
+    int end = Buffers.getInt(a, base + END);
     int more = n - old;
     int before = place - start;
     int behind = end - place - old;
     boolean roomBefore = start - HEAD >= more;
-    boolean roomBehind = Bytes.getInt(a, base + CAPACITY) - end >= more;
+    boolean roomBehind = Buffers.getInt(a, base + CAPACITY) - end >= more;
     if (roomBefore && (before < behind || !roomBehind)) {
-      System.arraycopy(a, base + start, a, base + start - more, before);
-      Bytes.putInt(a, base + START, start - more);
+      Buffers.copy(a, base + start, a, base + start - more, before);
+      Buffers.putInt(a, base + START, start - more);
       overflow.wipe(inNode, start, start - more);
       return place - more;
     }
     if (roomBehind) {
       int from = base + place + old;
-      System.arraycopy(a, from, a, from + more, behind);
-      Bytes.putInt(a, base + END, end + more);
+      Buffers.copy(a, from, a, from + more, behind);
+      Buffers.putInt(a, base + END, end + more);
       overflow.wipe(inNode, end + more, end);
       return place;
     }
@@ -465,14 +466,14 @@ final class ListNodes {
   }
 
   /** Writes an element where room has been made for it. */
-  private void write(byte[] a, int off, int n) {
+  private void write(ByteBuffer a, int off, int n) {
     ListElements.put(overflow.chunk(node), overflow.offset(node) + at, a, off, n);
     length = n;
     body = ListElements.body(at, n);
   }
 
   /** Replaces the current element by bytes of any length. */
-  void set(byte[] a, int off, int n) {
+  void set(ByteBuffer a, int off, int n) {
     int old = ListElements.size(length);
     int size = ListElements.size(n);
     if (size <= old || (long) HEAD + used(node) - old + size <= bytesMax) {
@@ -489,7 +490,7 @@ final class ListNodes {
   }
 
   /** Inserts an element before or after the current one, and makes it the current one. */
-  void insert(byte[] a, int off, int n, boolean before) {
+  void insert(ByteBuffer a, int off, int n, boolean before) {
     int size = ListElements.size(n);
     int into = node;
     int place = before ? at : at + ListElements.size(this.length);
@@ -520,9 +521,9 @@ final class ListNodes {
   private int split(int left, int place) {
     int moved = get(left, END) - place;
     int right = insertNode(left, get(left, NEXT), HEAD + moved + moved / 4, HEAD);
-    byte[] a = overflow.chunk(left);
+    ByteBuffer a = overflow.chunk(left);
     int base = overflow.offset(left);
-    System.arraycopy(a, base + place, overflow.chunk(right), overflow.offset(right) + HEAD, moved);
+    Buffers.copy(a, base + place, overflow.chunk(right), overflow.offset(right) + HEAD, moved);
     int count = 0;
     for (int i = base + place; i < base + place + moved; count++) {
       i += ListElements.size(ListElements.length(a, i));
@@ -571,7 +572,7 @@ final class ListNodes {
     if (get(sparse, CAPACITY) > CAPACITY_MIN && bytes < get(sparse, CAPACITY) / 4) {
       try {
         rebuild(sparse, bytes + bytes / 2, HEAD + bytes / 4);
-      } catch (StoreFullException full) { // it stays as it is
+      } catch (NoMemoryException full) { // it stays as it is
       }
     }
   }
@@ -600,7 +601,7 @@ final class ListNodes {
     int merged;
     try {
       merged = insertNode(get(left, PREVIOUS), left, capacity, HEAD + (int) bytes / 4);
-    } catch (StoreFullException full) { // they stay separate
+    } catch (NoMemoryException full) { // they stay separate
       return false;
     }
     int start = get(merged, START);
@@ -669,7 +670,7 @@ final class ListNodes {
     if (capacity >= SHRINKS_FROM && used(only) < capacity / 8) {
       try {
         rebuild(only, capacity / 4, HEAD + (capacity / 4 - HEAD - used(only)) / 2);
-      } catch (StoreFullException full) { // it stays as it is
+      } catch (NoMemoryException full) { // it stays as it is
       }
     }
   }
@@ -683,13 +684,13 @@ final class ListNodes {
   byte[] copySingle() {
     int only = first();
     int from = overflow.offset(only) + get(only, START);
-    return Bytes.copy(overflow.chunk(only), from, used(only));
+    return Buffers.copy(overflow.chunk(only), from, used(only));
   }
 
   /** Frees a single node whose root no longer exists. */
   static void freeSingle(Arena arena, int only) {
-    byte[] a = arena.chunk(only);
-    arena.free(only, Bytes.getInt(a, arena.offset(only) + CAPACITY));
+    ByteBuffer a = arena.chunk(only);
+    arena.free(only, Buffers.getInt(a, arena.offset(only) + CAPACITY));
   }
 
   /** The single node. */
@@ -702,10 +703,10 @@ final class ListNodes {
    *
    * @return where they start in the node
    */
-  int begin(byte[] a, int from, int n, int count) {
+  int begin(ByteBuffer a, int from, int n, int count) {
     int start = HEAD + n / 4;
     int only = insertNode(0, 0, HEAD + n + n / 2, start);
-    System.arraycopy(a, from, overflow.chunk(only), overflow.offset(only) + start, n);
+    Buffers.copy(a, from, overflow.chunk(only), overflow.offset(only) + start, n);
     put(only, END, start + n);
     put(only, COUNT, count);
     addSize(count);
@@ -724,7 +725,7 @@ final class ListNodes {
         int used = used(from);
         int room = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
         int copy = to.insertNode(to.last(), 0, HEAD + used + room, HEAD + room / 2);
-        System.arraycopy(
+        Buffers.copy(
             overflow.chunk(from),
             overflow.offset(from) + get(from, START),
             to.overflow.chunk(copy),
@@ -733,7 +734,7 @@ final class ListNodes {
         to.put(copy, END, HEAD + room / 2 + used);
         to.put(copy, COUNT, get(from, COUNT));
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       to.freeAll();
       throw full;
     }

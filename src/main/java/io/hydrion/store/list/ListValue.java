@@ -1,5 +1,6 @@
 package io.hydrion.store.list;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
@@ -8,9 +9,9 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import java.nio.ByteBuffer;
 
 /**
  * A list: packed in its record while it is small, otherwise linked nodes. One element is the
@@ -61,17 +62,17 @@ public final class ListValue extends AggregateValue {
   }
 
   private int count() {
-    return Bytes.getShort(record(), keyEntry.valueOffset);
+    return Buffers.getShort(record(), keyEntry.valueOffset);
   }
 
   private void setCount(int n) {
-    Bytes.putShort(record(), keyEntry.valueOffset, n);
+    Buffers.putShort(record(), keyEntry.valueOffset, n);
   }
 
   // ---- the current element
 
   /** The array that contains the current element, until the next change of the partition. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return isLinked() ? nodes.bytes() : record();
   }
 
@@ -86,8 +87,8 @@ public final class ListValue extends AggregateValue {
   }
 
   /** Whether the current element consists of these bytes. */
-  public boolean is(byte[] a, int off, int len) {
-    return length() == len && Bytes.equal(bytes(), offset(), a, off, len);
+  public boolean is(ByteBuffer a, int off, int len) {
+    return length() == len && Buffers.equal(bytes(), offset(), a, off, len);
   }
 
   /**
@@ -99,7 +100,7 @@ public final class ListValue extends AggregateValue {
     if (n > copy.length || copy.length > KEPT_MAX) {
       copy = new byte[Math.max(n, PACKED_AGAIN)];
     }
-    System.arraycopy(bytes(), offset(), copy, 0, n);
+    Buffers.copy(bytes(), offset(), copy, 0, n);
     return copy;
   }
 
@@ -190,7 +191,7 @@ public final class ListValue extends AggregateValue {
   // ---- changes
 
   /** Adds an element at an end. Its bytes must not be in this list's memory. */
-  public void push(byte[] a, int off, int len, boolean front) {
+  public void push(ByteBuffer a, int off, int len, boolean front) {
     int size = ListElements.size(len);
     if (!isLinked()) {
       int old = keyEntry.exists() ? keyEntry.valueLength : HEAD;
@@ -208,7 +209,7 @@ public final class ListValue extends AggregateValue {
     grew(1);
   }
 
-  private void insertPacked(int place, byte[] a, int off, int len) {
+  private void insertPacked(int place, ByteBuffer a, int off, int len) {
     int count = keyEntry.exists() ? count() : 0;
     resizePacked(place, 0, ListElements.size(len));
     setCount(count + 1);
@@ -224,16 +225,16 @@ public final class ListValue extends AggregateValue {
       if (tail.length == 0) {
         tail = new byte[PACKED_MAX];
       }
-      System.arraycopy(record(), keyEntry.valueOffset + place + old, tail, 0, behind);
+      Buffers.copy(record(), keyEntry.valueOffset + place + old, tail, 0, behind);
     }
     resize(Encoding.PACKED, whole + n - old);
     if (behind > 0) {
-      System.arraycopy(tail, 0, record(), keyEntry.valueOffset + place + n, behind);
+      Buffers.copy(tail, 0, record(), keyEntry.valueOffset + place + n, behind);
     }
   }
 
   /** Converts a packed or missing value to nodes, with one more element. */
-  private void unpack(byte[] a, int off, int len, boolean front) {
+  private void unpack(ByteBuffer a, int off, int len, boolean front) {
     OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     ListNodes into = new ListNodes(built, OverflowBlocks.ROOT);
@@ -242,7 +243,7 @@ public final class ListValue extends AggregateValue {
       beginWithPacked(into);
       into.push(a, off, len, front);
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       into.freeAll();
       throw full;
     }
@@ -251,10 +252,8 @@ public final class ListValue extends AggregateValue {
   /** Allocations may replace the array of the record. */
   private void beginWithPacked(ListNodes into) {
     if (keyEntry.exists()) {
-      byte[] value =
-          Arrays.copyOfRange(
-              record(), keyEntry.valueOffset, keyEntry.valueOffset + keyEntry.valueLength);
-      into.begin(value, HEAD, value.length - HEAD, count());
+      ByteBuffer value = ByteBuffer.wrap(keyEntry.copyValue());
+      into.begin(value, HEAD, value.capacity() - HEAD, count());
     }
   }
 
@@ -266,7 +265,7 @@ public final class ListValue extends AggregateValue {
     try {
       beginWithPacked(into);
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       into.freeAll();
       throw full;
     }
@@ -301,7 +300,7 @@ public final class ListValue extends AggregateValue {
    * Replaces the current element by other bytes, which must not be in this list's memory. There is
    * no current element then.
    */
-  public void set(byte[] a, int off, int len) {
+  public void set(ByteBuffer a, int off, int len) {
     if (!isLinked()) {
       int old = ListElements.size(length);
       int size = ListElements.size(len);
@@ -321,7 +320,7 @@ public final class ListValue extends AggregateValue {
    * Inserts an element, whose bytes must not be in this list's memory, before or after the current
    * one. There is no current element then.
    */
-  public void insert(byte[] a, int off, int len, boolean before) {
+  public void insert(ByteBuffer a, int off, int len, boolean before) {
     if (!isLinked()) {
       if (keyEntry.valueLength + ListElements.size(len) <= PACKED_MAX) {
         insertPacked(before ? at : at + ListElements.size(length), a, off, len);
@@ -406,11 +405,11 @@ public final class ListValue extends AggregateValue {
     int node = nodes.single();
     try {
       resize(Encoding.PACKED, HEAD + n);
-    } catch (StoreFullException full) { // the nodes stay
+    } catch (NoMemoryException full) { // the nodes stay
       return;
     }
     ListNodes.freeSingle(partition.arena(), node);
-    System.arraycopy(elements, 0, record(), keyEntry.valueOffset + HEAD, n);
+    Buffers.copy(elements, 0, record(), keyEntry.valueOffset + HEAD, n);
     setCount(count);
   }
 

@@ -1,6 +1,8 @@
 package io.hydrion.store.list;
 
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 
 /** Computes the size of Redis's listpacks, which determines when Redis begins a new one. */
 public final class ListpackSize {
@@ -10,9 +12,9 @@ public final class ListpackSize {
   private ListpackSize() {}
 
   /** The size of a string, which may be stored as an integer. */
-  public static int element(byte[] a, int off, int length) {
-    if (length <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, length)) {
-      return integer(Bytes.parseLong(a, off, length));
+  public static int element(ByteBuffer a, int off, int length) {
+    if (length <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, length)) {
+      return integer(Buffers.parseLong(a, off, length));
     }
     int n = length + (length < 64 ? 1 : length < 4096 ? 2 : 5);
     return n + (n <= 127 ? 1 : n < 16383 ? 2 : n < 2097151 ? 3 : n < 268435455 ? 4 : 5);

@@ -35,7 +35,7 @@ public record ObjectType(
     /**
      * Reads what {@link ObjectValue#save} has written. The bytes may come from a hostile client.
      *
-     * @param bytesMax a larger object is refused with a {@code StoreFullException}
+     * @param bytesMax a larger object is refused with a {@code NoMemoryException}
      * @throws IOException when they are invalid
      */
     ObjectValue load(ModuleInput in, long bytesMax) throws IOException;
@@ -43,11 +43,6 @@ public record ObjectType(
     /** Whether it also reads an encoding version after the one that is written. */
     default boolean readsLater(int version) {
       return false;
-    }
-
-    /** The object that a version without object values has stored as this string; else null. */
-    default @Nullable ObjectValue upgrade(byte[] a, int off, int len) {
-      return null;
     }
   }
 }

@@ -28,7 +28,7 @@ public interface ObjectValue extends Value {
   /**
    * The content as it is now, for a snapshot to save on another thread while this one changes. Only
    * large objects are asked. If the heap has no room for that, this throws a {@code
-   * StoreFullException}, and the object is saved under the lock.
+   * NoMemoryException}, and the object is saved under the lock.
    */
   default ObjectValue capture() {
     return copy();

@@ -11,7 +11,9 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.index.CellMap;
 import io.hydrion.store.index.HashTable;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
 
 /** A set: sorted integers while it has only a few members, all integers; otherwise cells. */
@@ -23,7 +25,7 @@ public final class SetValue extends CellMap {
   private static final int INTEGERS_HEAD = 1;
   private static final int INTEGERS_MAX = 1 << 17;
 
-  private final byte[] text = new byte[Bytes.LONG_TEXT_MAX];
+  private final ByteBuffer text = ByteBuffer.allocate(Bytes.LONG_TEXT_MAX);
   private int textLength;
   private int found;
 
@@ -32,12 +34,12 @@ public final class SetValue extends CellMap {
   }
 
   @Override
-  public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
-    return n == len && Bytes.equal(a, at, key, off, n);
+  public boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len) {
+    return n == len && Buffers.equal(a, at, key, off, n);
   }
 
   @Override
-  public long hashOf(byte[] a, int at, int n) {
+  public long hashOf(ByteBuffer a, int at, int n) {
     return hash(a, at, n);
   }
 
@@ -65,23 +67,23 @@ public final class SetValue extends CellMap {
     return len <= owner.limits().get(SET_MAX_LISTPACK_VALUE);
   }
 
-  private static boolean isInteger(byte[] a, int off, int len) {
-    return len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, len);
+  private static boolean isInteger(ByteBuffer a, int off, int len) {
+    return len <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, len);
   }
 
   /** Looks up a member and makes it the current one. */
-  public boolean contains(byte[] a, int off, int len) {
+  public boolean contains(ByteBuffer a, int off, int len) {
     if (isIntegers()) {
-      return isInteger(a, off, len) && findInteger(Bytes.parseLong(a, off, len));
+      return isInteger(a, off, len) && findInteger(Buffers.parseLong(a, off, len));
     }
     return findCell(a, off, len);
   }
 
   /** Adds a member; false when it already exists. */
-  public boolean add(byte[] a, int off, int len) {
+  public boolean add(ByteBuffer a, int off, int len) {
     if (!keyEntry.exists() || isIntegers()) {
       if (isInteger(a, off, len)) {
-        return addInteger(Bytes.parseLong(a, off, len));
+        return addInteger(Buffers.parseLong(a, off, len));
       }
       if (keyEntry.exists()) {
         convertToCells();
@@ -95,7 +97,7 @@ public final class SetValue extends CellMap {
   }
 
   /** Adds a member known to be absent. */
-  public void addAbsent(byte[] a, int off, int len) {
+  public void addAbsent(ByteBuffer a, int off, int len) {
     if (!keyEntry.exists() || isIntegers()) {
       add(a, off, len);
     } else {
@@ -103,15 +105,15 @@ public final class SetValue extends CellMap {
     }
   }
 
-  private void addCell(byte[] a, int off, int len) {
+  private void addCell(ByteBuffer a, int off, int len) {
     insertCell(a, off, len, len, isSmall(len));
-    System.arraycopy(a, off, payloadBytes(), payloadOffset(), len);
+    Buffers.copy(a, off, payloadBytes(), payloadOffset(), len);
   }
 
   /**
    * Removes a member; false when it does not exist. Removing the last one leaves an empty value.
    */
-  public boolean remove(byte[] a, int off, int len) {
+  public boolean remove(ByteBuffer a, int off, int len) {
     if (!contains(a, off, len)) {
       return false;
     }
@@ -150,9 +152,9 @@ public final class SetValue extends CellMap {
   }
 
   /** The array that contains the current member, until the next change. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     if (isIntegers()) {
-      textLength = Bytes.putDecimal(text, 0, integer(found));
+      textLength = Buffers.putDecimal(text, 0, integer(found));
       return text;
     }
     return payloadBytes();
@@ -176,7 +178,7 @@ public final class SetValue extends CellMap {
     }
     int n = integers();
     for (int i = 0; i < n; i++) {
-      visitor.visit(text, 0, Bytes.putDecimal(text, 0, integer(i)));
+      visitor.visit(text, 0, Buffers.putDecimal(text, 0, integer(i)));
     }
   }
 
@@ -192,7 +194,7 @@ public final class SetValue extends CellMap {
   // ---- integers
 
   private int width() {
-    return record()[keyEntry.valueOffset];
+    return record().get(keyEntry.valueOffset);
   }
 
   private int integers() {
@@ -200,8 +202,8 @@ public final class SetValue extends CellMap {
   }
 
   /** The number of members of a value that consists of integers. */
-  private static int integers(byte[] a, int at, int n) {
-    return (n - INTEGERS_HEAD) / a[at];
+  private static int integers(ByteBuffer a, int at, int n) {
+    return (n - INTEGERS_HEAD) / Buffers.get(a, at);
   }
 
   private long integer(int index) {
@@ -209,19 +211,19 @@ public final class SetValue extends CellMap {
     return get(record(), keyEntry.valueOffset + INTEGERS_HEAD + index * width, width);
   }
 
-  private static long get(byte[] a, int at, int width) {
+  private static long get(ByteBuffer a, int at, int width) {
     return switch (width) {
-      case 2 -> (short) Bytes.getShort(a, at);
-      case 4 -> Bytes.getInt(a, at);
-      default -> Bytes.getLong(a, at);
+      case 2 -> (short) Buffers.getShort(a, at);
+      case 4 -> Buffers.getInt(a, at);
+      default -> Buffers.getLong(a, at);
     };
   }
 
-  private static void put(byte[] a, int at, int width, long value) {
+  private static void put(ByteBuffer a, int at, int width, long value) {
     switch (width) {
-      case 2 -> Bytes.putShort(a, at, (int) value);
-      case 4 -> Bytes.putInt(a, at, (int) value);
-      default -> Bytes.putLong(a, at, value);
+      case 2 -> Buffers.putShort(a, at, (int) value);
+      case 4 -> Buffers.putInt(a, at, (int) value);
+      default -> Buffers.putLong(a, at, value);
     }
   }
 
@@ -268,14 +270,14 @@ public final class SetValue extends CellMap {
       if (count > 0) {
         convertToCells();
       }
-      insertText(Bytes.putDecimal(text, 0, value));
+      insertText(Buffers.putDecimal(text, 0, value));
       return true;
     }
     resize(Encoding.INTEGERS, INTEGERS_HEAD + (count + 1) * width);
-    byte[] a = record();
-    a[keyEntry.valueOffset] = (byte) width;
+    ByteBuffer a = record();
+    Buffers.put(a, keyEntry.valueOffset, (byte) width);
     int at = keyEntry.valueOffset + INTEGERS_HEAD + found * width;
-    System.arraycopy(a, at, a, at + width, (count - found) * width);
+    Buffers.copy(a, at, a, at + width, (count - found) * width);
     put(a, at, width, value);
     grew(1);
     return true;
@@ -284,20 +286,19 @@ public final class SetValue extends CellMap {
   private void widen(int count, int width) {
     int old = width();
     resize(Encoding.INTEGERS, INTEGERS_HEAD + count * width);
-    byte[] a = record();
+    ByteBuffer a = record();
     int base = keyEntry.valueOffset + INTEGERS_HEAD;
     for (int i = count - 1; i >= 0; i--) {
       put(a, base + i * width, width, get(a, base + i * old, old));
     }
-    a[keyEntry.valueOffset] = (byte) width;
+    Buffers.put(a, keyEntry.valueOffset, (byte) width);
   }
 
   private void removeInteger() {
     int width = width();
-    byte[] a = record();
+    ByteBuffer a = record();
     int at = keyEntry.valueOffset + INTEGERS_HEAD + found * width;
-    System.arraycopy(
-        a, at + width, a, at, keyEntry.valueOffset + keyEntry.valueLength - at - width);
+    Buffers.copy(a, at + width, a, at, keyEntry.valueOffset + keyEntry.valueLength - at - width);
     resize(Encoding.INTEGERS, keyEntry.valueLength - width);
     grew(-1);
   }
@@ -320,22 +321,22 @@ public final class SetValue extends CellMap {
     }
     toPackedCells(n, bytes);
     for (long value : values) {
-      int length = Bytes.putDecimal(text, 0, value);
+      int length = Buffers.putDecimal(text, 0, value);
       appendPacked(length);
-      System.arraycopy(text, 0, payloadBytes(), payloadOffset(), length);
+      Buffers.copy(text, 0, payloadBytes(), payloadOffset(), length);
     }
   }
 
   private void insertAll(long[] values, HashTable into) {
     for (long value : values) {
-      int n = Bytes.putDecimal(text, 0, value);
+      int n = Buffers.putDecimal(text, 0, value);
       into.insert(hash(text, 0, n), n);
-      System.arraycopy(text, 0, into.bytes(), into.offset(), n);
+      Buffers.copy(text, 0, into.bytes(), into.offset(), n);
     }
   }
 
   private void insertText(int n) {
     insertCell(text, 0, n, n, isSmall(n));
-    System.arraycopy(text, 0, payloadBytes(), payloadOffset(), n);
+    Buffers.copy(text, 0, payloadBytes(), payloadOffset(), n);
   }
 }

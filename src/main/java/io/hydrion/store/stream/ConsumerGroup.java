@@ -1,13 +1,14 @@
 package io.hydrion.store.stream;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
 import io.hydrion.store.index.NameTable;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import it.unimi.dsi.fastutil.ints.Int2IntOpenHashMap;
+import java.nio.ByteBuffer;
 
 /**
  * A consumer group of a stream: its last delivered ID, its consumers, and the pending entries,
@@ -82,15 +83,15 @@ public final class ConsumerGroup {
   }
 
   private long getLong(int ofBlock, int field) {
-    return Bytes.getLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field);
+    return Buffers.getLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field);
   }
 
   private void putLong(int ofBlock, int field, long value) {
-    Bytes.putLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field, value);
+    Buffers.putLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field, value);
   }
 
   /** The array that contains the group's name. */
-  public byte[] nameBytes() {
+  public ByteBuffer nameBytes() {
     return overflow.chunk(block);
   }
 
@@ -137,12 +138,12 @@ public final class ConsumerGroup {
   }
 
   /** The consumer with a name; 0 when there is none. */
-  public int consumer(byte[] name, int off, int len) {
+  public int consumer(ByteBuffer name, int off, int len) {
     return consumers.find(name, off, len);
   }
 
   /** Creates a consumer, whose name must be new. */
-  public int createConsumer(byte[] name, int off, int len, long now) {
+  public int createConsumer(ByteBuffer name, int off, int len, long now) {
     int consumer = consumers.add(-1 - consumers.rank(name, off, len), name, off, len);
     setSeen(consumer, now);
     setActive(consumer, -1);
@@ -168,7 +169,7 @@ public final class ConsumerGroup {
     consumers.remove(rank);
   }
 
-  public byte[] consumerNameBytes(int consumer) {
+  public ByteBuffer consumerNameBytes(int consumer) {
     return overflow.chunk(consumer);
   }
 
@@ -252,17 +253,17 @@ public final class ConsumerGroup {
 
   /** The consumer of the current pending entry; 0 when it has been released. */
   public int pendingConsumer() {
-    return Bytes.getInt(pending.bytes(), pending.value());
+    return Buffers.getInt(pending.bytes(), pending.value());
   }
 
   /** When the current pending entry was last delivered, in ms since the epoch. */
   public long delivered() {
-    return Bytes.getLong(pending.bytes(), pending.value() + DELIVERED);
+    return Buffers.getLong(pending.bytes(), pending.value() + DELIVERED);
   }
 
   /** How often the current pending entry has been delivered. */
   public long deliveries() {
-    return Bytes.getLong(pending.bytes(), pending.value() + DELIVERIES);
+    return Buffers.getLong(pending.bytes(), pending.value() + DELIVERIES);
   }
 
   /** Increments a delivery count, except for the maximum, which is permanent (XNACK's FATAL). */
@@ -273,8 +274,8 @@ public final class ConsumerGroup {
   /** Sets when the current pending entry was last delivered, and how often. */
   public void setDelivery(long at, long deliveryCount) {
     forgetTime();
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, at);
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERED, at);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
     indexTime();
   }
 
@@ -288,7 +289,7 @@ public final class ConsumerGroup {
     if (pendingConsumer() != 0) {
       removeFrom(pendingConsumer(), ms, seq);
       pending.find(ms, seq);
-      Bytes.putInt(pending.bytes(), pending.value(), 0);
+      Buffers.putInt(pending.bytes(), pending.value(), 0);
     }
     setDelivery(0, deliveryCount);
     overflow.markNewer();
@@ -297,9 +298,9 @@ public final class ConsumerGroup {
   /** Adds a pending entry without a consumer. */
   public void addReleased(long ms, long seq, long deliveryCount) {
     pending.insert(ms, seq);
-    Bytes.putInt(pending.bytes(), pending.value(), 0);
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, 0);
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    Buffers.putInt(pending.bytes(), pending.value(), 0);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERED, 0);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
     indexTime();
     overflow.markNewer();
   }
@@ -316,11 +317,11 @@ public final class ConsumerGroup {
   // ---- pending entries by the time of their last delivery
 
   private boolean hasTimes() {
-    return Bytes.getInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES) != 0;
+    return Buffers.getInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES) != 0;
   }
 
   private void setHasTimes(boolean value) {
-    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES, value ? 1 : 0);
+    Buffers.putInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES, value ? 1 : 0);
   }
 
   private static long keyOf(long ms, long seq) {
@@ -338,7 +339,7 @@ public final class ConsumerGroup {
         indexTime();
       }
       if (!hasTimes()) {
-        throw new StoreFullException("no room for the times of pending entries");
+        throw new NoMemoryException("no room for the times of pending entries");
       }
     }
     return times.first();
@@ -349,11 +350,11 @@ public final class ConsumerGroup {
   }
 
   public long waitingMs() {
-    return Bytes.getLong(times.bytes(), times.value());
+    return Buffers.getLong(times.bytes(), times.value());
   }
 
   public long waitingSeq() {
-    return Bytes.getLong(times.bytes(), times.value() + 8);
+    return Buffers.getLong(times.bytes(), times.value() + 8);
   }
 
   /** When the entry was last delivered, in ms since the epoch; 0: it has no consumer. */
@@ -375,9 +376,9 @@ public final class ConsumerGroup {
     }
     try {
       times.insert(at, key);
-      Bytes.putLong(times.bytes(), times.value(), ms);
-      Bytes.putLong(times.bytes(), times.value() + 8, seq);
-    } catch (StoreFullException full) { // it can be built again
+      Buffers.putLong(times.bytes(), times.value(), ms);
+      Buffers.putLong(times.bytes(), times.value() + 8, seq);
+    } catch (NoMemoryException full) { // it can be built again
       times.clear();
       setHasTimes(false);
     }
@@ -409,12 +410,12 @@ public final class ConsumerGroup {
       setDelivery(at, deliveryCount);
       return;
     }
-    Bytes.putInt(pending.bytes(), pending.value(), consumer);
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, at);
-    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    Buffers.putInt(pending.bytes(), pending.value(), consumer);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERED, at);
+    Buffers.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
     try {
       own.at(consumer, OWN).insert(ms, seq);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       pending.find(ms, seq);
       pending.remove();
       throw full;
@@ -435,7 +436,7 @@ public final class ConsumerGroup {
       removeFrom(old, ms, seq);
     }
     pending.find(ms, seq);
-    Bytes.putInt(pending.bytes(), pending.value(), consumer);
+    Buffers.putInt(pending.bytes(), pending.value(), consumer);
   }
 
   private void removeFrom(int consumer, long ms, long seq) {
@@ -510,7 +511,7 @@ public final class ConsumerGroup {
     int consumer = pendingOf(old) > RELOCATED_PENDING_MAX ? old : consumers.relocate(rank, cursor);
     if (consumer != old) {
       for (boolean more = firstPendingOf(consumer, 0, 0); more; more = nextPendingOfConsumer()) {
-        Bytes.putInt(pending.bytes(), pending.value(), consumer);
+        Buffers.putInt(pending.bytes(), pending.value(), consumer);
         cursor.step.spend(1);
       }
     }

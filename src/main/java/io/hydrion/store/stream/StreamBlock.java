@@ -1,9 +1,10 @@
 package io.hydrion.store.stream;
 
 import io.hydrion.store.list.ListpackSize;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 
 /**
  * The layout of a block of stream entries, which is an arena block. Static methods that take the
@@ -58,22 +59,22 @@ final class StreamBlock {
     return n == 0 ? 1 : (Long.SIZE - Long.numberOfLeadingZeros(n) + 6) / 7;
   }
 
-  static int putWide(byte[] a, int at, long n) {
+  static int putWide(ByteBuffer a, int at, long n) {
     int i = at;
     long rest = n;
     while ((rest & ~0x7fL) != 0) {
-      a[i++] = (byte) (rest | 0x80);
+      Buffers.put(a, i++, (byte) (rest | 0x80));
       rest >>>= 7;
     }
-    a[i++] = (byte) rest;
+    Buffers.put(a, i++, (byte) rest);
     return i;
   }
 
-  static long getWide(byte[] a, int at) {
+  static long getWide(ByteBuffer a, int at) {
     long n = 0;
     int i = at;
     for (int shift = 0; ; shift += 7) {
-      int b = a[i++];
+      int b = Buffers.get(a, i++);
       n |= (long) (b & 0x7f) << shift;
       if (b >= 0) {
         return n;
@@ -91,12 +92,12 @@ final class StreamBlock {
 
   // ---- sizes
 
-  static int liveCount(byte[] a, int at) {
-    return Bytes.getInt(a, at + LIVE);
+  static int liveCount(ByteBuffer a, int at) {
+    return Buffers.getInt(a, at + LIVE);
   }
 
-  static int deletedCount(byte[] a, int at) {
-    return Bytes.getInt(a, at + DELETED);
+  static int deletedCount(ByteBuffer a, int at) {
+    return Buffers.getInt(a, at + DELETED);
   }
 
   /** The total length of all fields and values. */
@@ -109,11 +110,11 @@ final class StreamBlock {
   }
 
   /** Whether an entry with this payload needs another block, by the configured limits. */
-  static boolean isFull(byte[] a, int at, long payload, long bytesMax, long entriesMax) {
+  static boolean isFull(ByteBuffer a, int at, long payload, long bytesMax, long entriesMax) {
     int live = liveCount(a, at);
     int deleted = deletedCount(a, at);
     long listpack =
-        Bytes.getInt(a, at + LISTPACK)
+        Buffers.getInt(a, at + LISTPACK)
             + 0L
             + ListpackSize.integer(live)
             + ListpackSize.integer(deleted);
@@ -127,18 +128,19 @@ final class StreamBlock {
   }
 
   /** Whether the fields are those of the block, in the same order. */
-  static boolean hasFields(byte[] a, int at, ByteRanges from, int first, int words) {
+  static boolean hasFields(ByteBuffer a, int at, ByteRanges from, int first, int words) {
     int place = at + FIELDS;
     long n = Varint.get(a, place);
     if (n != words / 2) {
       return false;
     }
     place += Varint.size(n);
-    byte[] bytes = from.bytes();
+
     for (int i = first; i < first + words; i += 2) {
       int length = (int) Varint.get(a, place);
       place += Varint.size(length);
-      if (length != from.length(i) || !Bytes.equal(a, place, bytes, from.offset(i), length)) {
+      if (length != from.length(i)
+          || !Buffers.equal(a, place, from.buffer(i), from.offset(i), length)) {
         return false;
       }
       place += length;
@@ -178,33 +180,33 @@ final class StreamBlock {
 
   /** Begins a block whose first entry has these fields. */
   static void begin(
-      byte[] a, int at, int bytes, long ms, long seq, ByteRanges from, int first, int words) {
-    Bytes.putInt(a, at + BYTES, bytes);
-    Bytes.putLong(a, at + MS, ms);
-    Bytes.putLong(a, at + SEQ, seq);
-    Bytes.putInt(a, at + LIVE, 0);
-    Bytes.putInt(a, at + DELETED, 0);
+      ByteBuffer a, int at, int bytes, long ms, long seq, ByteRanges from, int first, int words) {
+    Buffers.putInt(a, at + BYTES, bytes);
+    Buffers.putLong(a, at + MS, ms);
+    Buffers.putLong(a, at + SEQ, seq);
+    Buffers.putInt(a, at + LIVE, 0);
+    Buffers.putInt(a, at + DELETED, 0);
     int listpack = ListpackSize.FRAME + ListpackSize.integer(words / 2) + ListpackSize.integer(0);
     int place = Varint.put(a, at + FIELDS, words / 2);
     for (int i = first; i < first + words; i += 2) {
       place = putBytes(a, place, from, i);
-      listpack += ListpackSize.element(from.bytes(), from.offset(i), from.length(i));
+      listpack += ListpackSize.element(from.buffer(i), from.offset(i), from.length(i));
     }
-    Bytes.putInt(a, at + LISTPACK, listpack);
-    Bytes.putInt(a, at + START, place - at);
-    Bytes.putInt(a, at + USED, place - at);
+    Buffers.putInt(a, at + LISTPACK, listpack);
+    Buffers.putInt(a, at + START, place - at);
+    Buffers.putInt(a, at + USED, place - at);
   }
 
-  private static int putBytes(byte[] a, int at, ByteRanges from, int i) {
+  private static int putBytes(ByteBuffer a, int at, ByteRanges from, int i) {
     int length = from.length(i);
     int place = Varint.put(a, at, length);
-    System.arraycopy(from.bytes(), from.offset(i), a, place, length);
+    Buffers.copy(from.bytes(i), from.offset(i), a, place, length);
     return place + length;
   }
 
   /** Appends an entry, for which there must be room. */
   static void append(
-      byte[] a,
+      ByteBuffer a,
       int at,
       ByteRanges from,
       int first,
@@ -213,8 +215,8 @@ final class StreamBlock {
       long msDelta,
       long seqDelta,
       int body) {
-    int start = at + Bytes.getInt(a, at + USED);
-    a[start] = (byte) (same ? SAME_FIELDS : 0);
+    int start = at + Buffers.getInt(a, at + USED);
+    Buffers.put(a, start, (byte) (same ? SAME_FIELDS : 0));
     int place = Varint.put(a, start + 1, body);
     place = putWide(a, place, msDelta);
     place = putWide(a, place, zigzag(seqDelta));
@@ -228,32 +230,32 @@ final class StreamBlock {
     }
     for (int i = same ? first + 1 : first; i < first + words; i += same ? 2 : 1) {
       place = putBytes(a, place, from, i);
-      listpack += ListpackSize.element(from.bytes(), from.offset(i), from.length(i));
+      listpack += ListpackSize.element(from.buffer(i), from.offset(i), from.length(i));
     }
     place = putTrailer(a, place, place - start);
-    Bytes.putInt(a, at + USED, place - at);
-    Bytes.putInt(a, at + LIVE, liveCount(a, at) + 1);
-    listpack += Bytes.getInt(a, at + LISTPACK) + ListpackSize.integer(elements);
-    Bytes.putInt(a, at + LISTPACK, listpack);
+    Buffers.putInt(a, at + USED, place - at);
+    Buffers.putInt(a, at + LIVE, liveCount(a, at) + 1);
+    listpack += Buffers.getInt(a, at + LISTPACK) + ListpackSize.integer(elements);
+    Buffers.putInt(a, at + LISTPACK, listpack);
   }
 
-  private static int putTrailer(byte[] a, int at, int n) {
+  private static int putTrailer(ByteBuffer a, int at, int n) {
     int size = Varint.size(n);
     int rest = n;
     for (int i = size - 1; i >= 0; i--) {
-      a[at + i] = (byte) (rest & 0x7f | (i > 0 ? 0x80 : 0));
+      Buffers.put(a, at + i, (byte) (rest & 0x7f | (i > 0 ? 0x80 : 0)));
       rest >>>= 7;
     }
     return at + size;
   }
 
   /** The size of the deleted entries that are still in a block. */
-  static int deletedBytes(byte[] a, int at) {
+  static int deletedBytes(ByteBuffer a, int at) {
     int bytes = 0;
-    int end = at + Bytes.getInt(a, at + USED);
-    for (int i = at + Bytes.getInt(a, at + START), next; i < end; i = next) {
+    int end = at + Buffers.getInt(a, at + USED);
+    for (int i = at + Buffers.getInt(a, at + START), next; i < end; i = next) {
       next = behind(a, i);
-      bytes += (a[i] & GONE) == 0 ? 0 : next - i;
+      bytes += (Buffers.get(a, i) & GONE) == 0 ? 0 : next - i;
     }
     return bytes;
   }
@@ -264,57 +266,57 @@ final class StreamBlock {
    *
    * @return the bytes in use
    */
-  static int removeDeleted(byte[] a, int at) {
-    int end = at + Bytes.getInt(a, at + USED);
-    int to = at + Bytes.getInt(a, at + START);
+  static int removeDeleted(ByteBuffer a, int at) {
+    int end = at + Buffers.getInt(a, at + USED);
+    int to = at + Buffers.getInt(a, at + START);
     for (int i = to, next; i < end; i = next) {
       next = behind(a, i);
-      if ((a[i] & GONE) == 0) {
-        System.arraycopy(a, i, a, to, next - i);
+      if ((Buffers.get(a, i) & GONE) == 0) {
+        Buffers.copy(a, i, a, to, next - i);
         to += next - i;
       } else if (next == end) {
         int id = idAt(a, i);
         int idBytes = fieldsAt(a, i) - id;
-        a[to] = GONE;
+        Buffers.put(a, to, (byte) GONE);
         int place = Varint.put(a, to + 1, idBytes);
-        System.arraycopy(a, id, a, place, idBytes);
+        Buffers.copy(a, id, a, place, idBytes);
         to = putTrailer(a, place + idBytes, place + idBytes - to);
       }
     }
-    Bytes.putInt(a, at + USED, to - at);
+    Buffers.putInt(a, at + USED, to - at);
     return to - at;
   }
 
   // ---- positions
 
   /** The start of an entry's ID. */
-  static int idAt(byte[] a, int entry) {
+  static int idAt(ByteBuffer a, int entry) {
     return entry + 1 + Varint.size(Varint.get(a, entry + 1));
   }
 
-  static int fieldsAt(byte[] a, int entry) {
+  static int fieldsAt(ByteBuffer a, int entry) {
     int id = idAt(a, entry);
     int seq = id + wideSize(getWide(a, id));
     return seq + wideSize(getWide(a, seq));
   }
 
-  static int fieldsEnd(byte[] a, int entry) {
+  static int fieldsEnd(ByteBuffer a, int entry) {
     return idAt(a, entry) + (int) Varint.get(a, entry + 1);
   }
 
   /** The start of the entry that ends at a position. */
-  static int before(byte[] a, int end) {
+  static int before(ByteBuffer a, int end) {
     int i = end - 1;
-    int n = a[i] & 0x7f;
-    for (int shift = 7; a[i] < 0; shift += 7) {
+    int n = Buffers.get(a, i) & 0x7f;
+    for (int shift = 7; Buffers.get(a, i) < 0; shift += 7) {
       i--;
-      n |= (a[i] & 0x7f) << shift;
+      n |= (Buffers.get(a, i) & 0x7f) << shift;
     }
     return i - n;
   }
 
   /** The end of the entry that starts at a position. */
-  static int behind(byte[] a, int start) {
+  static int behind(ByteBuffer a, int start) {
     int body = (int) Varint.get(a, start + 1);
     int head = 1 + Varint.size(body) + body;
     return start + head + Varint.size(head);

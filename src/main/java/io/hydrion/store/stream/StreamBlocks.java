@@ -7,16 +7,16 @@ import static io.hydrion.store.stream.StreamBlock.fieldsEnd;
 import static io.hydrion.store.stream.StreamBlock.idAt;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.Copies;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /** The entries of a stream in their blocks, and the statistics about them in the stream's root. */
@@ -71,7 +71,7 @@ public final class StreamBlocks {
   }
 
   static int address(IdTree at) {
-    return Bytes.getInt(at.bytes(), at.value());
+    return Buffers.getInt(at.bytes(), at.value());
   }
 
   private void putId(int field, long ms, long seq) {
@@ -95,7 +95,7 @@ public final class StreamBlocks {
    * Appends an entry, whose ID must be above all others.
    *
    * @param words the number of ranges, fields and values in turn, starting at {@code first}
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
   void append(Settings limits, long ms, long seq, ByteRanges from, int first, int words) {
     int last = lastBlock();
@@ -128,14 +128,14 @@ public final class StreamBlocks {
 
   private void appendToBlock(int last, long ms, long seq, ByteRanges from, int first, int words) {
     int block = last;
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    long msDelta = ms - Bytes.getLong(a, at + StreamBlock.MS);
-    long seqDelta = seq - Bytes.getLong(a, at + StreamBlock.SEQ);
+    long msDelta = ms - Buffers.getLong(a, at + StreamBlock.MS);
+    long seqDelta = seq - Buffers.getLong(a, at + StreamBlock.SEQ);
     boolean same = StreamBlock.hasFields(a, at, from, first, words);
     long body = StreamBlock.bodyBytes(from, first, words, same, msDelta, seqDelta);
-    long needed = Bytes.getInt(a, at + StreamBlock.USED) + StreamBlock.entryBytes(body);
-    if (needed > Bytes.getInt(a, at + StreamBlock.BYTES)) {
+    long needed = Buffers.getInt(a, at + StreamBlock.USED) + StreamBlock.entryBytes(body);
+    if (needed > Buffers.getInt(a, at + StreamBlock.BYTES)) {
       block = grow(block, needed);
       a = overflow.chunk(block);
       at = overflow.offset(block);
@@ -146,9 +146,9 @@ public final class StreamBlocks {
   /** Enlarges the last block, at least to twice its size unless it is large. */
   private int grow(int block, long needed) {
     if (needed > Arena.BLOCK_MAX) {
-      throw new StoreFullException("a block of a stream holds at most 2 GiB");
+      throw new NoMemoryException("a block of a stream holds at most 2 GiB");
     }
-    int old = Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
+    int old = Buffers.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
     long ample = old < 1 << 16 ? 2L * old : old + (old >> 2);
     return moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
   }
@@ -157,18 +157,19 @@ public final class StreamBlocks {
   private int moveBlock(int block, int bytes) {
     int size = Arena.blockBytes(bytes);
     int fresh = overflow.allocate(size);
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    byte[] to = overflow.chunk(fresh);
+    ByteBuffer to = overflow.chunk(fresh);
     int toAt = overflow.offset(fresh);
-    int old = Bytes.getInt(a, at + StreamBlock.BYTES);
-    System.arraycopy(a, at, to, toAt, Bytes.getInt(a, at + StreamBlock.USED));
-    Bytes.putInt(to, toAt + StreamBlock.BYTES, size);
+    int old = Buffers.getInt(a, at + StreamBlock.BYTES);
+    Buffers.copy(a, at, to, toAt, Buffers.getInt(a, at + StreamBlock.USED));
+    Buffers.putInt(to, toAt + StreamBlock.BYTES, size);
     boolean found =
         tree.find(
-            Bytes.getLong(to, toAt + StreamBlock.MS), Bytes.getLong(to, toAt + StreamBlock.SEQ));
+            Buffers.getLong(to, toAt + StreamBlock.MS),
+            Buffers.getLong(to, toAt + StreamBlock.SEQ));
     assert found;
-    Bytes.putInt(tree.bytes(), tree.value(), fresh);
+    Buffers.putInt(tree.bytes(), tree.value(), fresh);
     if (block == lastBlock()) {
       overflow.putInt(LAST_BLOCK, fresh);
     }
@@ -183,22 +184,22 @@ public final class StreamBlocks {
             + StreamBlock.fieldsBytes(from, first, words)
             + StreamBlock.entryBytes(body);
     if (needed > Arena.BLOCK_MAX) {
-      throw new StoreFullException("a block of a stream holds at most 2 GiB");
+      throw new NoMemoryException("a block of a stream holds at most 2 GiB");
     }
     int last = lastBlock();
     if (last != 0) {
-      int used = Bytes.getInt(overflow.chunk(last), overflow.offset(last) + StreamBlock.USED);
+      int used = Buffers.getInt(overflow.chunk(last), overflow.offset(last) + StreamBlock.USED);
       needed = Math.max(needed, Math.min(used, ROOM_AHEAD_MAX));
     }
     int size = Arena.blockBytes((int) needed);
     int block = overflow.allocate(size);
     try {
       link(block, ms, seq);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       overflow.free(block, size);
       throw full;
     }
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     StreamBlock.begin(a, at, size, ms, seq, from, first, words);
     StreamBlock.append(a, at, from, first, words, true, 0, 0, (int) body);
@@ -207,18 +208,18 @@ public final class StreamBlocks {
 
   private void link(int block, long ms, long seq) {
     tree.insert(ms, seq);
-    Bytes.putInt(tree.bytes(), tree.value(), block);
+    Buffers.putInt(tree.bytes(), tree.value(), block);
   }
 
   /** Frees the unused room of a block. */
   private void trimBlock(int block) {
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    int used = Bytes.getInt(a, at + StreamBlock.USED);
-    if (Arena.blockBytes(used) < Bytes.getInt(a, at + StreamBlock.BYTES)) {
+    int used = Buffers.getInt(a, at + StreamBlock.USED);
+    if (Arena.blockBytes(used) < Buffers.getInt(a, at + StreamBlock.BYTES)) {
       try {
         moveBlock(block, used);
-      } catch (StoreFullException full) { // it keeps its room
+      } catch (NoMemoryException full) { // it keeps its room
       }
     }
   }
@@ -231,18 +232,19 @@ public final class StreamBlocks {
    */
   void delete(StreamCursor cursor) {
     int block = cursor.block();
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     int live = StreamBlock.liveCount(a, at) - 1;
     if (live == 0) {
       boolean found =
-          tree.find(Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ));
+          tree.find(
+              Buffers.getLong(a, at + StreamBlock.MS), Buffers.getLong(a, at + StreamBlock.SEQ));
       assert found;
       dropBlock(block);
     } else {
       markDeleted(block, cursor.entry());
-      Bytes.putInt(a, at + StreamBlock.LIVE, live);
-      Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
+      Buffers.putInt(a, at + StreamBlock.LIVE, live);
+      Buffers.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
       compact(block);
     }
     overflow.putLong(LENGTH, length() - 1);
@@ -250,17 +252,17 @@ public final class StreamBlocks {
 
   /** Marks the entry at a position in a block as deleted. Only its ID is still needed. */
   private void markDeleted(int block, int entry) {
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    a[entry] |= StreamBlock.GONE;
+    Buffers.put(a, entry, (byte) (Buffers.get(a, entry) | StreamBlock.GONE));
     overflow.wipe(block, fieldsAt(a, entry) - at, fieldsEnd(a, entry) - at);
   }
 
   /** Frees the deleted entries of a block once they take a quarter of it. The block may move. */
   private void compact(int block) {
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    int used = Bytes.getInt(a, at + StreamBlock.USED);
+    int used = Buffers.getInt(a, at + StreamBlock.USED);
     if (StreamBlock.deletedBytes(a, at) >= used / 4) {
       overflow.wipe(block, StreamBlock.removeDeleted(a, at), used);
       trimBlock(block);
@@ -270,7 +272,7 @@ public final class StreamBlocks {
   /** Frees the block at the tree's cursor. */
   private void dropBlock(int block) {
     overflow.free(
-        block, Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
+        block, Buffers.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
     tree.remove();
     if (block == lastBlock()) {
       overflow.putInt(LAST_BLOCK, tree.last() ? address(tree) : 0);
@@ -340,15 +342,15 @@ public final class StreamBlocks {
    */
   private int trimWithin(
       int block, boolean byId, long length, long ms, long seq, StreamValue.Trimming trimming) {
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
-    int end = at + Bytes.getInt(a, at + StreamBlock.USED);
+    int end = at + Buffers.getInt(a, at + StreamBlock.USED);
     long left = length();
     int deleted = 0;
-    for (int i = at + Bytes.getInt(a, at + StreamBlock.START);
+    for (int i = at + Buffers.getInt(a, at + StreamBlock.START);
         i < end && (byId ? compareEntry(a, at, i, ms, seq) < 0 : left > length);
         i = StreamBlock.behind(a, i)) {
-      if ((a[i] & StreamBlock.GONE) == 0
+      if ((Buffers.get(a, i) & StreamBlock.GONE) == 0
           && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
         a = overflow.chunk(block); // references to the entry may have been changed
         markDeleted(block, i);
@@ -357,8 +359,8 @@ public final class StreamBlocks {
       }
     }
     int live = StreamBlock.liveCount(a, at) - deleted;
-    Bytes.putInt(a, at + StreamBlock.LIVE, live);
-    Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + deleted);
+    Buffers.putInt(a, at + StreamBlock.LIVE, live);
+    Buffers.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + deleted);
     overflow.putLong(LENGTH, left);
     return deleted;
   }
@@ -397,18 +399,18 @@ public final class StreamBlocks {
   }
 
   /** Compares the ID of the entry at a position in a block with another. */
-  static int compareEntry(byte[] a, int block, int entry, long ms, long seq) {
+  static int compareEntry(ByteBuffer a, int block, int entry, long ms, long seq) {
     return compare(entryMs(a, block, entry), entrySeq(a, block, entry), ms, seq);
   }
 
-  private static long entryMs(byte[] a, int block, int entry) {
-    return Bytes.getLong(a, block + StreamBlock.MS) + StreamBlock.getWide(a, idAt(a, entry));
+  private static long entryMs(ByteBuffer a, int block, int entry) {
+    return Buffers.getLong(a, block + StreamBlock.MS) + StreamBlock.getWide(a, idAt(a, entry));
   }
 
-  private static long entrySeq(byte[] a, int block, int entry) {
+  private static long entrySeq(ByteBuffer a, int block, int entry) {
     int place = idAt(a, entry);
     int seqAt = place + StreamBlock.wideSize(StreamBlock.getWide(a, place));
-    return Bytes.getLong(a, block + StreamBlock.SEQ)
+    return Buffers.getLong(a, block + StreamBlock.SEQ)
         + StreamBlock.unzigzag(StreamBlock.getWide(a, seqAt));
   }
 
@@ -476,40 +478,41 @@ public final class StreamBlocks {
   /** See {@link StreamValue#exportBlocks}. */
   void export(Consumer<byte[]> to) {
     for (boolean more = tree.first(); more; more = tree.next()) {
-      byte[] a = overflow.chunk(address(tree));
+      ByteBuffer a = overflow.chunk(address(tree));
       int at = overflow.offset(address(tree));
-      byte[] block = Copies.of(a, at, Bytes.getInt(a, at + StreamBlock.USED));
-      for (int i = Bytes.getInt(block, StreamBlock.START);
-          i < block.length;
+      ByteBuffer block =
+          ByteBuffer.wrap(Copies.of(a, at, Buffers.getInt(a, at + StreamBlock.USED)));
+      for (int i = Buffers.getInt(block, StreamBlock.START);
+          i < block.capacity();
           i = StreamBlock.behind(block, i)) {
-        if ((block[i] & StreamBlock.GONE) != 0) {
-          Arrays.fill(block, fieldsAt(block, i), fieldsEnd(block, i), (byte) 0);
+        if ((Buffers.get(block, i) & StreamBlock.GONE) != 0) {
+          Buffers.fill(block, fieldsAt(block, i), fieldsEnd(block, i), (byte) 0);
         }
       }
-      to.accept(block);
+      to.accept(block.array());
     }
   }
 
   /** See {@link StreamValue#importBlock}. */
-  int importBlock(byte[] a, int at) {
+  int importBlock(ByteBuffer a, int at) {
     addCopy(a, at);
     overflow.putLong(LENGTH, length() + StreamBlock.liveCount(a, at));
-    return at + Bytes.getInt(a, at + StreamBlock.USED);
+    return at + Buffers.getInt(a, at + StreamBlock.USED);
   }
 
-  private void addCopy(byte[] a, int at) {
-    int used = Bytes.getInt(a, at + StreamBlock.USED);
+  private void addCopy(ByteBuffer a, int at) {
+    int used = Buffers.getInt(a, at + StreamBlock.USED);
     int size = Arena.blockBytes(used);
     int copy = overflow.allocate(size);
     try {
-      link(copy, Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ));
-    } catch (StoreFullException full) {
+      link(copy, Buffers.getLong(a, at + StreamBlock.MS), Buffers.getLong(a, at + StreamBlock.SEQ));
+    } catch (NoMemoryException full) {
       overflow.free(copy, size);
       throw full;
     }
-    byte[] to = overflow.chunk(copy);
-    System.arraycopy(a, at, to, overflow.offset(copy), used);
-    Bytes.putInt(to, overflow.offset(copy) + StreamBlock.BYTES, size);
+    ByteBuffer to = overflow.chunk(copy);
+    Buffers.copy(a, at, to, overflow.offset(copy), used);
+    Buffers.putInt(to, overflow.offset(copy) + StreamBlock.BYTES, size);
     overflow.putInt(LAST_BLOCK, copy);
   }
 
@@ -518,7 +521,7 @@ public final class StreamBlocks {
     for (boolean more = tree.first(); more; more = tree.next()) {
       int block = address(tree);
       overflow.free(
-          block, Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
+          block, Buffers.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
     }
     tree.clear();
     overflow.putInt(LAST_BLOCK, 0);
@@ -531,7 +534,7 @@ public final class StreamBlocks {
 
   private void relocateBlock(DefragCursor cursor) {
     int block = address(tree);
-    int size = Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
+    int size = Buffers.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
     int moved = overflow.relocateAt(tree.bytes(), tree.value(), size, cursor);
     if (block == lastBlock()) {
       overflow.putInt(LAST_BLOCK, moved);

@@ -2,8 +2,9 @@ package io.hydrion.store.stream;
 
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.index.IdTree;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 
 /**
  * Iterates over the entries of a stream between two IDs, in either direction. Data about an entry
@@ -24,7 +25,7 @@ public final class StreamCursor {
   /** The current block; 0 at the end of the iteration. */
   private int block;
 
-  private byte[] chunk = Bytes.EMPTY;
+  private ByteBuffer chunk = Buffers.EMPTY;
   private int base;
 
   /** Forward: the start of the next entry. Backward: the end of the previous one. */
@@ -86,10 +87,13 @@ public final class StreamCursor {
   }
 
   private int compareFirst(int ofBlock, long toMs, long toSeq) {
-    byte[] a = overflow.chunk(ofBlock);
+    ByteBuffer a = overflow.chunk(ofBlock);
     int at = overflow.offset(ofBlock);
     return StreamBlocks.compare(
-        Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ), toMs, toSeq);
+        Buffers.getLong(a, at + StreamBlock.MS),
+        Buffers.getLong(a, at + StreamBlock.SEQ),
+        toMs,
+        toSeq);
   }
 
   private void enter(int address) {
@@ -98,8 +102,8 @@ public final class StreamCursor {
       entered = address;
       chunk = overflow.chunk(address);
       base = overflow.offset(address);
-      start = base + Bytes.getInt(chunk, base + StreamBlock.START);
-      end = base + Bytes.getInt(chunk, base + StreamBlock.USED);
+      start = base + Buffers.getInt(chunk, base + StreamBlock.START);
+      end = base + Buffers.getInt(chunk, base + StreamBlock.USED);
       place = reverse ? end : start;
     }
   }
@@ -160,7 +164,7 @@ public final class StreamCursor {
   }
 
   private boolean isLive() {
-    return (chunk[entry] & StreamBlock.GONE) == 0;
+    return (Buffers.get(chunk, entry) & StreamBlock.GONE) == 0;
   }
 
   private void readId() {
@@ -169,8 +173,8 @@ public final class StreamCursor {
     at += StreamBlock.wideSize(msDelta);
     long seqDelta = StreamBlock.getWide(chunk, at);
     body = at + StreamBlock.wideSize(seqDelta);
-    ms = Bytes.getLong(chunk, base + StreamBlock.MS) + msDelta;
-    seq = Bytes.getLong(chunk, base + StreamBlock.SEQ) + StreamBlock.unzigzag(seqDelta);
+    ms = Buffers.getLong(chunk, base + StreamBlock.MS) + msDelta;
+    seq = Buffers.getLong(chunk, base + StreamBlock.SEQ) + StreamBlock.unzigzag(seqDelta);
   }
 
   /** Finds the entry with an ID. */
@@ -214,9 +218,9 @@ public final class StreamCursor {
 
   /** Whether the last entry of a block, deleted or not, has an ID below the given one. */
   boolean isBlockBelow(int ofBlock, long toMs, long toSeq) {
-    byte[] a = overflow.chunk(ofBlock);
+    ByteBuffer a = overflow.chunk(ofBlock);
     int at = overflow.offset(ofBlock);
-    int last = StreamBlock.before(a, at + Bytes.getInt(a, at + StreamBlock.USED));
+    int last = StreamBlock.before(a, at + Buffers.getInt(a, at + StreamBlock.USED));
     return StreamBlocks.compareEntry(a, at, last, toMs, toSeq) < 0;
   }
 
@@ -241,7 +245,7 @@ public final class StreamCursor {
   /** Starts reading the fields of the current entry, and returns how many there are. */
   public int openFields() {
     int at = body;
-    sameFields = (chunk[entry] & StreamBlock.SAME_FIELDS) != 0;
+    sameFields = (Buffers.get(chunk, entry) & StreamBlock.SAME_FIELDS) != 0;
     if (sameFields) {
       nextName = base + StreamBlock.FIELDS;
       fields = (int) Varint.get(chunk, nextName);
@@ -273,7 +277,7 @@ public final class StreamCursor {
   }
 
   /** The array that contains field and value. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return chunk;
   }
 

@@ -1,13 +1,13 @@
 package io.hydrion.store.stream;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.IdTree;
 import io.hydrion.store.index.NameTable;
-import io.hydrion.util.Bytes;
-import java.util.Arrays;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * The idempotent IDs with which producers have marked a stream's entries, so that none is added
@@ -45,7 +45,7 @@ public final class StreamProducers {
   /** Receives the idempotent ID of an entry. */
   @FunctionalInterface
   public interface Visitor {
-    void visit(byte[] id, int off, int len, long ms, long seq);
+    void visit(ByteBuffer id, int off, int len, long ms, long seq);
   }
 
   /** A producer's idempotent ID, and the settings for a stream that has none yet. */
@@ -79,17 +79,17 @@ public final class StreamProducers {
 
   private long getLong(int at) {
     int block = block();
-    return Bytes.getLong(overflow.chunk(block), overflow.offset(block) + at);
+    return Buffers.getLong(overflow.chunk(block), overflow.offset(block) + at);
   }
 
   private void putLong(int at, long value) {
     int block = block();
-    Bytes.putLong(overflow.chunk(block), overflow.offset(block) + at, value);
+    Buffers.putLong(overflow.chunk(block), overflow.offset(block) + at, value);
   }
 
   private int getInt(int at) {
     int block = block();
-    return Bytes.getInt(overflow.chunk(block), overflow.offset(block) + at);
+    return Buffers.getInt(overflow.chunk(block), overflow.offset(block) + at);
   }
 
   /** For how many seconds an ID is kept. */
@@ -121,15 +121,15 @@ public final class StreamProducers {
   public void configure(int seconds, int most) {
     if (block() == 0) {
       int made = overflow.allocate(BLOCK_BYTES);
-      byte[] a = overflow.chunk(made);
+      ByteBuffer a = overflow.chunk(made);
       int at = overflow.offset(made);
-      Arrays.fill(a, at, at + BLOCK_BYTES, (byte) 0);
+      Buffers.fill(a, at, at + BLOCK_BYTES, (byte) 0);
       overflow.putInt(field, made);
       overflow.markNewer();
     }
     int block = block();
-    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + DURATION, seconds);
-    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + SIZE_MAX, most);
+    Buffers.putInt(overflow.chunk(block), overflow.offset(block) + DURATION, seconds);
+    Buffers.putInt(overflow.chunk(block), overflow.offset(block) + SIZE_MAX, most);
   }
 
   // ---- IDs
@@ -153,23 +153,23 @@ public final class StreamProducers {
   }
 
   /** The block of a producer, or 0. */
-  private int producer(byte[] name, int off, int len) {
+  private int producer(ByteBuffer name, int off, int len) {
     return exists() ? producers().find(name, off, len) : 0;
   }
 
   /** The address of an idempotent ID of a producer, or 0. */
-  public int find(byte[] of, int ofAt, int ofLen, byte[] id, int at, int len) {
+  public int find(ByteBuffer of, int ofAt, int ofLen, byte[] id, int at, int len) {
     int producer = producer(of, ofAt, ofLen);
-    return producer == 0 ? 0 : ids.at(producer, IDS).find(id, at, len);
+    return producer == 0 ? 0 : ids.at(producer, IDS).find(ByteBuffer.wrap(id), at, len);
   }
 
   /** The first half of the ID of the entry found by {@link #find}. */
   public long ms(int found) {
-    return Bytes.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID);
+    return Buffers.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID);
   }
 
   public long seq(int found) {
-    return Bytes.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID + 8);
+    return Buffers.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID + 8);
   }
 
   public void countDuplicate() {
@@ -180,9 +180,10 @@ public final class StreamProducers {
    * Stores a producer's idempotent ID for an entry. The ID must be new. It replaces another one of
    * the producer for that entry. If there are too many IDs, the oldest is removed.
    *
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
-  public void add(byte[] of, int ofAt, int ofLen, byte[] id, int at, int len, long ms, long seq) {
+  public void add(
+      ByteBuffer of, int ofAt, int ofLen, ByteBuffer id, int at, int len, long ms, long seq) {
     add(of, ofAt, ofLen, id, at, len, ms, seq, () -> {});
   }
 
@@ -193,8 +194,17 @@ public final class StreamProducers {
       configure(next.seconds, next.sizeMax);
     }
     try {
-      add(next.producer, 0, next.producer.length, next.id, 0, next.id.length, ms, seq, change);
-    } catch (StoreFullException full) {
+      add(
+          ByteBuffer.wrap(next.producer),
+          0,
+          next.producer.length,
+          ByteBuffer.wrap(next.id),
+          0,
+          next.id.length,
+          ms,
+          seq,
+          change);
+    } catch (NoMemoryException full) {
       if (isFirst) {
         free();
       }
@@ -203,10 +213,10 @@ public final class StreamProducers {
   }
 
   private void add(
-      byte[] of,
+      ByteBuffer of,
       int ofAt,
       int ofLen,
-      byte[] id,
+      ByteBuffer id,
       int at,
       int len,
       long ms,
@@ -223,7 +233,7 @@ public final class StreamProducers {
       marked = ids.at(producer, IDS).add(-1 - ids.rank(id, at, len), id, at, len);
       isQueued = queue.at(producer, QUEUE).insert(ms, seq);
       change.run();
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (isQueued) {
         queue.remove();
       }
@@ -236,11 +246,11 @@ public final class StreamProducers {
       throw full;
     }
     if (!isQueued) {
-      removeId(producer, Bytes.getInt(queue.bytes(), queue.value()));
+      removeId(producer, Buffers.getInt(queue.bytes(), queue.value()));
     }
-    Bytes.putInt(queue.bytes(), queue.value(), marked);
-    Bytes.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID, ms);
-    Bytes.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID + 8, seq);
+    Buffers.putInt(queue.bytes(), queue.value(), marked);
+    Buffers.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID, ms);
+    Buffers.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID + 8, seq);
     putLong(ADDED, added() + 1);
     if (queue.size() > sizeMax()) {
       removeOldest(producer);
@@ -250,13 +260,13 @@ public final class StreamProducers {
   private void removeOldest(int producer) {
     boolean found = queue.at(producer, QUEUE).first();
     assert found;
-    int marked = Bytes.getInt(queue.bytes(), queue.value());
+    int marked = Buffers.getInt(queue.bytes(), queue.value());
     queue.remove();
     removeId(producer, marked);
   }
 
   private void removeId(int producer, int marked) {
-    byte[] a = overflow.chunk(marked);
+    ByteBuffer a = overflow.chunk(marked);
     int name = overflow.offset(marked) + ID_NAME;
     ids.at(producer, IDS).remove(ids.rank(a, name, ids.nameLength(marked)));
   }
@@ -265,7 +275,7 @@ public final class StreamProducers {
    * Forgets the ids of entries up to a time: those of a producer, and of another one each time, so
    * that none is forgotten about.
    */
-  public void expire(byte[] of, int ofAt, int ofLen, long untilMs) {
+  public void expire(ByteBuffer of, int ofAt, int ofLen, long untilMs) {
     int count = producerCount();
     if (count == 0) {
       return;
@@ -291,7 +301,7 @@ public final class StreamProducers {
   }
 
   /** Forgets an ID of a producer, if it is known, along with the older ones. */
-  public void forget(byte[] of, int ofAt, int ofLen, byte[] id) {
+  public void forget(ByteBuffer of, int ofAt, int ofLen, byte[] id) {
     while (find(of, ofAt, ofLen, id, 0, id.length) != 0) {
       removeOldest(producer(of, ofAt, ofLen));
     }
@@ -311,7 +321,7 @@ public final class StreamProducers {
   // ---- all of them
 
   /** The array that contains the name of the producer with this rank in the order of names. */
-  public byte[] nameBytes(int rank) {
+  public ByteBuffer nameBytes(int rank) {
     return overflow.chunk(producers().get(rank));
   }
 
@@ -332,8 +342,8 @@ public final class StreamProducers {
   public void forEach(int rank, Visitor visitor) {
     queue.at(producers().get(rank), QUEUE);
     for (boolean more = queue.first(); more; more = queue.next()) {
-      int marked = Bytes.getInt(queue.bytes(), queue.value());
-      byte[] a = overflow.chunk(marked);
+      int marked = Buffers.getInt(queue.bytes(), queue.value());
+      ByteBuffer a = overflow.chunk(marked);
       int name = overflow.offset(marked) + ID_NAME;
       visitor.visit(a, name, ids.nameLength(marked), queue.ms(), queue.seq());
     }
@@ -346,8 +356,8 @@ public final class StreamProducers {
     }
     to.configure(duration(), sizeMax());
     for (int i = 0; i < producerCount(); i++) {
-      byte[] name = Bytes.copy(nameBytes(i), nameOffset(i), nameLength(i));
-      forEach(i, (a, at, n, ms, seq) -> to.add(name, 0, name.length, a, at, n, ms, seq));
+      ByteBuffer name = ByteBuffer.wrap(Buffers.copy(nameBytes(i), nameOffset(i), nameLength(i)));
+      forEach(i, (a, at, n, ms, seq) -> to.add(name, 0, name.capacity(), a, at, n, ms, seq));
     }
     to.setCounts(added(), duplicates());
   }
@@ -376,9 +386,9 @@ public final class StreamProducers {
   }
 
   private void relocateId(DefragCursor cursor) {
-    int marked = Bytes.getInt(queue.bytes(), queue.value());
+    int marked = Buffers.getInt(queue.bytes(), queue.value());
     int rank =
         ids.rank(overflow.chunk(marked), overflow.offset(marked) + ID_NAME, ids.nameLength(marked));
-    Bytes.putInt(queue.bytes(), queue.value(), ids.relocate(rank, cursor));
+    Buffers.putInt(queue.bytes(), queue.value(), ids.relocate(rank, cursor));
   }
 }

@@ -1,14 +1,15 @@
 package io.hydrion.store.stream;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.NameTable;
 import io.hydrion.util.ByteRanges;
+import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -156,7 +157,7 @@ public final class StreamValue extends AggregateValue {
    * Appends an entry, whose ID must be above the last one; creates the stream if necessary.
    *
    * @param words the number of ranges, fields and values in turn, starting at {@code first}
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
   public void append(long ms, long seq, ByteRanges from, int first, int words) {
     if (keyEntry.exists()) {
@@ -169,7 +170,7 @@ public final class StreamValue extends AggregateValue {
     own.append(owner.limits(), ms, seq, from, first, words);
     try {
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       own.free();
       throw full;
     }
@@ -188,7 +189,7 @@ public final class StreamValue extends AggregateValue {
       new StreamBlocks(built).append(owner.limits(), ms, seq, from, first, words);
       new StreamProducers(built, PRODUCERS).add(id, ms, seq, () -> {});
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       freeIn(built);
       throw full;
     }
@@ -274,7 +275,7 @@ public final class StreamValue extends AggregateValue {
   }
 
   /** The group with a name; null when there is none. Valid until another one is requested. */
-  public @Nullable ConsumerGroup group(byte[] name, int off, int len) {
+  public @Nullable ConsumerGroup group(ByteBuffer name, int off, int len) {
     int address = keyEntry.exists() ? groups.find(name, off, len) : 0;
     return address == 0 ? null : group.at(address);
   }
@@ -282,9 +283,10 @@ public final class StreamValue extends AggregateValue {
   /**
    * Creates a group, whose name must be new, and the stream if necessary.
    *
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
-  public ConsumerGroup createGroup(byte[] name, int off, int len, long ms, long seq, long read) {
+  public ConsumerGroup createGroup(
+      ByteBuffer name, int off, int len, long ms, long seq, long read) {
     if (keyEntry.exists()) {
       group.at(groups.add(-1 - groups.rank(name, off, len), name, off, len));
     } else {
@@ -292,7 +294,7 @@ public final class StreamValue extends AggregateValue {
       try {
         new NameTable(built, ConsumerGroup.NAME).at(0, GROUPS).add(0, name, off, len);
         link(built);
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         freeIn(built);
         throw full;
       }
@@ -304,7 +306,7 @@ public final class StreamValue extends AggregateValue {
   }
 
   /** Deletes the group with a name; false when there is none. */
-  public boolean destroyGroup(byte[] name, int off, int len) {
+  public boolean destroyGroup(ByteBuffer name, int off, int len) {
     int rank = groups.rank(name, off, len);
     if (rank < 0) {
       return false;
@@ -410,7 +412,7 @@ public final class StreamValue extends AggregateValue {
    * Appends a block from {@link #exportBlocks}, which is not checked, and returns where it ends.
    * The stream's IDs stay as they are.
    */
-  public int importBlock(byte[] a, int at) {
+  public int importBlock(ByteBuffer a, int at) {
     settle();
     return blocks.importBlock(a, at);
   }
@@ -427,7 +429,7 @@ public final class StreamValue extends AggregateValue {
         one.copyTo(copy);
       }
       producers.copyTo(new StreamProducers(to, PRODUCERS));
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       freeBuilt(to);
       throw full;
     }

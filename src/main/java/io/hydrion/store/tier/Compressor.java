@@ -5,7 +5,7 @@ import com.aayushatharva.brotli4j.decoder.Decoder;
 import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.Zstd;
 import io.hydrion.config.value.StoreOptions.Compression;
-import io.hydrion.store.arena.Copies;
+import io.hydrion.memory.Copies;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.OptionalDependency;
 import java.io.IOException;
@@ -26,19 +26,19 @@ public final class Compressor {
    */
   public static void require(Compression codec) {
     try {
-      byte[] unused = compress(codec, new byte[1], 0, 1);
+      byte[] unused = compress(codec, new byte[1]);
     } catch (LinkageError e) {
       throw new IllegalArgumentException(
           OptionalDependency.valueOf(codec.name()).neededBy("this COMPRESSION"), e);
     }
   }
 
-  public static byte[] compress(Compression codec, byte[] a, int off, int len) {
+  public static byte[] compress(Compression codec, byte[] plain) {
     return switch (codec) {
-      case NONE -> Bytes.copy(a, off, len);
-      case LZ4 -> Lz4.FACTORY.fastCompressor().compress(a, off, len);
-      case ZSTD -> Zstd.compress(Bytes.copy(a, off, len), ZSTD_LEVEL);
-      case BROTLI -> Brotli.compress(Bytes.copy(a, off, len));
+      case NONE -> plain;
+      case LZ4 -> Lz4.FACTORY.fastCompressor().compress(plain);
+      case ZSTD -> Zstd.compress(plain, ZSTD_LEVEL);
+      case BROTLI -> Brotli.compress(plain);
     };
   }
 

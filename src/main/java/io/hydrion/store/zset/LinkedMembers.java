@@ -1,13 +1,14 @@
 package io.hydrion.store.zset;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.HashTable;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.SeededHash;
+import java.nio.ByteBuffer;
 import java.util.random.RandomGenerator;
 
 /**
@@ -32,7 +33,7 @@ final class LinkedMembers {
   /** Receives members one by one; must not change them. */
   @FunctionalInterface
   interface BlockVisitor {
-    void visit(byte[] a, int at);
+    void visit(ByteBuffer a, int at);
   }
 
   private final OverflowBlocks overflow;
@@ -64,32 +65,32 @@ final class LinkedMembers {
     }
 
     @Override
-    public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
-      int block = Bytes.getInt(a, at);
+    public boolean hasKey(ByteBuffer a, int at, int n, ByteBuffer key, int off, int len) {
+      int block = Buffers.getInt(a, at);
       return ScoredMember.hasMember(
           overflowBlocks.chunk(block), overflowBlocks.offset(block), key, off, len);
     }
 
     @Override
-    public long hashOf(byte[] a, int at, int n) {
-      int block = Bytes.getInt(a, at);
+    public long hashOf(ByteBuffer a, int at, int n) {
+      int block = Buffers.getInt(a, at);
       return hashOfBlock(overflowBlocks.chunk(block), overflowBlocks.offset(block));
     }
 
     int cell() {
-      return Bytes.getInt(bytes(), offset());
+      return Buffers.getInt(bytes(), offset());
     }
 
     void setCell(int block) {
-      Bytes.putInt(bytes(), offset(), block);
+      Buffers.putInt(bytes(), offset(), block);
     }
   }
 
-  private long hash(byte[] a, int off, int len) {
+  private long hash(ByteBuffer a, int off, int len) {
     return SeededHash.of(a, off, len, seed);
   }
 
-  private long hashOfBlock(byte[] a, int at) {
+  private long hashOfBlock(ByteBuffer a, int at) {
     return hash(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
   }
 
@@ -98,7 +99,7 @@ final class LinkedMembers {
   }
 
   /** The array that contains the current member, in the layout of {@link ScoredMember}. */
-  byte[] bytes() {
+  ByteBuffer bytes() {
     return overflow.chunk(address);
   }
 
@@ -112,7 +113,7 @@ final class LinkedMembers {
   }
 
   /** Looks up a member and makes it the current one. */
-  boolean find(byte[] a, int off, int len) {
+  boolean find(ByteBuffer a, int off, int len) {
     if (!table.find(hash(a, off, len), a, off, len)) {
       return false;
     }
@@ -123,19 +124,19 @@ final class LinkedMembers {
   /**
    * Adds a member known to be absent, and makes it the current one.
    *
-   * @throws StoreFullException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no room; nothing has changed then
    */
-  void insert(byte[] a, int off, int len, double score) {
+  void insert(ByteBuffer a, int off, int len, double score) {
     int block = newBlock(a, off, len, score);
     try {
       tree.insert(block);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       tree.freeMember(block);
       throw full;
     }
     try {
       table.insert(hash(a, off, len), HashTable.EVEN_CELL);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       tree.remove(block);
       tree.freeMember(block);
       throw full;
@@ -144,10 +145,10 @@ final class LinkedMembers {
     address = block;
   }
 
-  private int newBlock(byte[] a, int off, int len, double score) {
+  private int newBlock(ByteBuffer a, int off, int len, double score) {
     long bytes = ScoredMember.bytes(score, len);
     if (bytes > Arena.BLOCK_MAX) {
-      throw new StoreFullException("a member holds at most 2 GiB");
+      throw new NoMemoryException("a member holds at most 2 GiB");
     }
     int block = overflow.allocate((int) bytes);
     ScoredMember.put(overflow.chunk(block), overflow.offset(block), score, a, off, len);
@@ -155,9 +156,9 @@ final class LinkedMembers {
   }
 
   /** Changes the score of the member last found by {@link #find}. */
-  void change(byte[] a, int off, int len, double score) {
+  void change(ByteBuffer a, int off, int len, double score) {
     int old = address;
-    byte[] block = bytes();
+    ByteBuffer block = bytes();
     int at = offset();
     int oldBytes = ScoredMember.end(block, at) - at;
     int newBytes = (int) ScoredMember.bytes(score, len);
@@ -172,7 +173,7 @@ final class LinkedMembers {
     int fresh = newBlock(a, off, len, score);
     try {
       tree.insert(fresh);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       tree.freeMember(fresh);
       throw full;
     }
@@ -184,13 +185,13 @@ final class LinkedMembers {
   }
 
   /** Moves the member whose tree entry was last sought to another position, keeping its block. */
-  private void move(byte[] a, int off, int len, double score) {
+  private void move(ByteBuffer a, int off, int len, double score) {
     double old = ScoredMember.score(bytes(), offset());
     tree.removeSought();
     try {
       ScoredMember.put(bytes(), offset(), score, a, off, len);
       tree.insert(address);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       ScoredMember.put(bytes(), offset(), old, a, off, len);
       tree.insert(address); // there is room, since it has just been removed
       throw full;
@@ -213,7 +214,7 @@ final class LinkedMembers {
     for (long i = 0; i < count; i++) {
       seek(rank);
       prefetch();
-      byte[] a = bytes();
+      ByteBuffer a = bytes();
       int at = offset();
       int member = ScoredMember.member(a, at);
       int length = ScoredMember.length(a, at);
@@ -232,7 +233,7 @@ final class LinkedMembers {
     int n = tree.next(nextBlocks);
     int sum = 0;
     for (int i = 0; i < n; i++) {
-      sum += overflow.chunk(nextBlocks[i])[overflow.offset(nextBlocks[i])];
+      sum += overflow.chunk(nextBlocks[i]).get(overflow.offset(nextBlocks[i]));
     }
     for (int i = 0; i < n; i++) {
       nextHashes[i] = hashOfBlock(overflow.chunk(nextBlocks[i]), overflow.offset(nextBlocks[i]));
@@ -283,7 +284,7 @@ final class LinkedMembers {
         cursor,
         count,
         (a, at, n) -> {
-          int block = Bytes.getInt(a, at);
+          int block = Buffers.getInt(a, at);
           visitor.visit(overflow.chunk(block), overflow.offset(block));
         });
   }
@@ -293,14 +294,14 @@ final class LinkedMembers {
   /**
    * Fills this set, which must be empty.
    *
-   * @throws StoreFullException when there is no room; the set is empty then
+   * @throws NoMemoryException when there is no room; the set is empty then
    */
   void build(long members, ScoredSource source) {
     RankTreeBuilder builder = new RankTreeBuilder(tree, overflow, members);
     int block = 0;
     try {
       while (source.next()) {
-        byte[] a = source.bytes();
+        ByteBuffer a = source.bytes();
         int member = source.offset();
         int length = source.length();
         block = newBlock(a, member, length, source.score());
@@ -309,7 +310,7 @@ final class LinkedMembers {
         table.setCell(block);
         block = 0;
       }
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       if (block != 0 && !builder.isAdded(block)) {
         tree.freeMember(block);
       }
@@ -337,7 +338,7 @@ final class LinkedMembers {
       }
 
       @Override
-      public byte[] bytes() {
+      public ByteBuffer bytes() {
         return LinkedMembers.this.bytes();
       }
 
@@ -384,7 +385,7 @@ final class LinkedMembers {
       cursor.step.kept();
       return block;
     }
-    byte[] a = overflow.chunk(block);
+    ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
     boolean found = find(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
     assert found;

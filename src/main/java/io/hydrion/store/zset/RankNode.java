@@ -1,6 +1,7 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /** The layout of the nodes of a {@link RankTree} in an array. */
 final class RankNode {
@@ -31,54 +32,54 @@ final class RankNode {
     return HEAD + capacity * (inner ? 16 : 8);
   }
 
-  static int bytesAt(byte[] a, int at) {
+  static int bytesAt(ByteBuffer a, int at) {
     return bytes(isInner(a, at), capacity(a, at));
   }
 
-  static void init(byte[] a, int at, boolean inner, int capacity) {
-    Bytes.putLong(a, at, (inner ? 1 : 0) | capacity << 8);
-    Bytes.putLong(a, at + NEXT, 0);
+  static void init(ByteBuffer a, int at, boolean inner, int capacity) {
+    Buffers.putLong(a, at, (inner ? 1 : 0) | capacity << 8);
+    Buffers.putLong(a, at + NEXT, 0);
   }
 
-  static boolean isInner(byte[] a, int at) {
-    return a[at] != 0;
+  static boolean isInner(ByteBuffer a, int at) {
+    return Buffers.get(a, at) != 0;
   }
 
-  static int capacity(byte[] a, int at) {
-    return a[at + 1];
+  static int capacity(ByteBuffer a, int at) {
+    return Buffers.get(a, at + 1);
   }
 
-  static int count(byte[] a, int at) {
-    return a[at + 2];
+  static int count(ByteBuffer a, int at) {
+    return Buffers.get(a, at + 2);
   }
 
-  static void setCount(byte[] a, int at, int count) {
-    a[at + 2] = (byte) count;
+  static void setCount(ByteBuffer a, int at, int count) {
+    Buffers.put(a, at + 2, (byte) count);
   }
 
-  static int previous(byte[] a, int at) {
-    return Bytes.getInt(a, at + PREVIOUS);
+  static int previous(ByteBuffer a, int at) {
+    return Buffers.getInt(a, at + PREVIOUS);
   }
 
-  static void setPrevious(byte[] a, int at, int address) {
-    Bytes.putInt(a, at + PREVIOUS, address);
+  static void setPrevious(ByteBuffer a, int at, int address) {
+    Buffers.putInt(a, at + PREVIOUS, address);
   }
 
-  static int next(byte[] a, int at) {
-    return Bytes.getInt(a, at + NEXT);
+  static int next(ByteBuffer a, int at) {
+    return Buffers.getInt(a, at + NEXT);
   }
 
-  static void setNext(byte[] a, int at, int address) {
-    Bytes.putInt(a, at + NEXT, address);
+  static void setNext(ByteBuffer a, int at, int address) {
+    Buffers.putInt(a, at + NEXT, address);
   }
 
   /** A leaf's entry, or an inner node's separator. */
-  static long entry(byte[] a, int at, int i) {
-    return Bytes.getLong(a, at + HEAD + (i << 3));
+  static long entry(ByteBuffer a, int at, int i) {
+    return Buffers.getLong(a, at + HEAD + (i << 3));
   }
 
-  static void setEntry(byte[] a, int at, int i, long entry) {
-    Bytes.putLong(a, at + HEAD + (i << 3), entry);
+  static void setEntry(ByteBuffer a, int at, int i, long entry) {
+    Buffers.putLong(a, at + HEAD + (i << 3), entry);
   }
 
   /**
@@ -86,7 +87,7 @@ final class RankNode {
    * last entry of each eight first, then eight single ones: these loads do not depend on each
    * other, and no branch depends on their results.
    */
-  static int lowerBound(byte[] a, int at, int from, int to, long upper) {
+  static int lowerBound(ByteBuffer a, int at, int from, int to, long upper) {
     int eights = 0;
     for (int last = from + 7; last < to; last += 8) {
       eights += below(entry(a, at, last), upper);
@@ -103,44 +104,44 @@ final class RankNode {
     return (int) ((entry >>> 32) - upper >>> 63);
   }
 
-  private static int childrenAt(byte[] a, int at) {
+  private static int childrenAt(ByteBuffer a, int at) {
     return at + HEAD + (capacity(a, at) << 3);
   }
 
-  private static int sizesAt(byte[] a, int at) {
+  private static int sizesAt(ByteBuffer a, int at) {
     return at + HEAD + capacity(a, at) * 12;
   }
 
-  static int child(byte[] a, int at, int i) {
-    return Bytes.getInt(a, childrenAt(a, at) + (i << 2));
+  static int child(ByteBuffer a, int at, int i) {
+    return Buffers.getInt(a, childrenAt(a, at) + (i << 2));
   }
 
-  static void setChild(byte[] a, int at, int i, int address) {
-    Bytes.putInt(a, childrenAt(a, at) + (i << 2), address);
+  static void setChild(ByteBuffer a, int at, int i, int address) {
+    Buffers.putInt(a, childrenAt(a, at) + (i << 2), address);
   }
 
   /** The number of entries below a child. */
-  static int size(byte[] a, int at, int i) {
-    return Bytes.getInt(a, sizesAt(a, at) + (i << 2));
+  static int size(ByteBuffer a, int at, int i) {
+    return Buffers.getInt(a, sizesAt(a, at) + (i << 2));
   }
 
-  static void addSize(byte[] a, int at, int i, int n) {
+  static void addSize(ByteBuffer a, int at, int i, int n) {
     int place = sizesAt(a, at) + (i << 2);
-    Bytes.putInt(a, place, Bytes.getInt(a, place) + n);
+    Buffers.putInt(a, place, Buffers.getInt(a, place) + n);
   }
 
   /** The number of entries below a range of children. */
-  static long sizes(byte[] a, int at, int from, int to) {
+  static long sizes(ByteBuffer a, int at, int from, int to) {
     int first = sizesAt(a, at);
     long sum = 0;
     for (int i = first + (from << 2), end = first + (to << 2); i < end; i += 4) {
-      sum += Bytes.getInt(a, i);
+      sum += Buffers.getInt(a, i);
     }
     return sum;
   }
 
   /** The number of entries in or below a node. */
-  static int total(byte[] a, int at) {
+  static int total(ByteBuffer a, int at) {
     int count = count(a, at);
     return isInner(a, at) ? (int) sizes(a, at, 0, count) : count;
   }
@@ -149,25 +150,24 @@ final class RankNode {
    * Copies entries or children from one node to another, or within a node, without changing the
    * nodes' counts.
    */
-  static void copy(byte[] a, int at, int from, byte[] b, int bt, int to, int n) {
-    System.arraycopy(a, at + HEAD + (from << 3), b, bt + HEAD + (to << 3), n << 3);
+  static void copy(ByteBuffer a, int at, int from, ByteBuffer b, int bt, int to, int n) {
+    Buffers.copy(a, at + HEAD + (from << 3), b, bt + HEAD + (to << 3), n << 3);
     if (isInner(a, at)) {
-      System.arraycopy(
-          a, childrenAt(a, at) + (from << 2), b, childrenAt(b, bt) + (to << 2), n << 2);
-      System.arraycopy(a, sizesAt(a, at) + (from << 2), b, sizesAt(b, bt) + (to << 2), n << 2);
+      Buffers.copy(a, childrenAt(a, at) + (from << 2), b, childrenAt(b, bt) + (to << 2), n << 2);
+      Buffers.copy(a, sizesAt(a, at) + (from << 2), b, sizesAt(b, bt) + (to << 2), n << 2);
     }
   }
 
   /** Makes room for one more, or closes the gap after a removal. */
-  static void shift(byte[] a, int at, int from, int by) {
+  static void shift(ByteBuffer a, int at, int from, int by) {
     int count = count(a, at);
     copy(a, at, from, a, at, from + by, count - from);
     setCount(a, at, count + by);
   }
 
-  static void setSlot(byte[] a, int at, int i, long separator, int child, int size) {
+  static void setSlot(ByteBuffer a, int at, int i, long separator, int child, int size) {
     setEntry(a, at, i, separator);
     setChild(a, at, i, child);
-    Bytes.putInt(a, sizesAt(a, at) + (i << 2), size);
+    Buffers.putInt(a, sizesAt(a, at) + (i << 2), size);
   }
 }

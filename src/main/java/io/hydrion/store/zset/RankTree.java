@@ -1,9 +1,10 @@
 package io.hydrion.store.zset;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 import java.util.function.IntUnaryOperator;
 
 /**
@@ -53,7 +54,7 @@ final class RankTree {
   private boolean inclusive;
   private long prefix;
   private double score;
-  private byte[] text = Bytes.EMPTY;
+  private ByteBuffer text = Buffers.EMPTY;
   private int textOffset;
   private int textLength;
   private int blockAddress;
@@ -101,7 +102,7 @@ final class RankTree {
     blockAddress = 0;
   }
 
-  private void setText(byte[] a, int off, int len) {
+  private void setText(ByteBuffer a, int off, int len) {
     text = a;
     textOffset = off;
     textLength = len;
@@ -120,7 +121,7 @@ final class RankTree {
     if (address == blockAddress) {
       return inclusive;
     }
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     if (target != Target.TEXT) {
       double there = ScoredMember.score(a, at);
@@ -136,7 +137,7 @@ final class RankTree {
   }
 
   /** The first position, within a range of a node, whose entry does not precede the target. */
-  private int search(byte[] a, int at, int from, int to) {
+  private int search(ByteBuffer a, int at, int from, int to) {
     if (target == Target.TEXT) {
       return searchClosely(a, at, from, to);
     }
@@ -147,7 +148,7 @@ final class RankTree {
     return searchClosely(a, at, low, RankNode.lowerBound(a, at, low + 1, to, prefix + 1));
   }
 
-  private int searchClosely(byte[] a, int at, int from, int to) {
+  private int searchClosely(ByteBuffer a, int at, int from, int to) {
     int low = from;
     int high = to;
     while (low < high) {
@@ -166,14 +167,14 @@ final class RankTree {
     int address = top();
     int height = height();
     for (int level = 0; level < height; level++) {
-      byte[] a = overflow.chunk(address);
+      ByteBuffer a = overflow.chunk(address);
       int at = overflow.offset(address);
       int i = search(a, at, 1, RankNode.count(a, at)) - 1;
       path[level] = address;
       places[level] = i;
       address = RankNode.child(a, at, i);
     }
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     path[height] = address;
     places[height] = search(a, at, 0, RankNode.count(a, at));
@@ -184,7 +185,7 @@ final class RankTree {
     int height = height();
     long rank = places[height];
     for (int level = 0; level < height; level++) {
-      byte[] a = overflow.chunk(path[level]);
+      ByteBuffer a = overflow.chunk(path[level]);
       rank += RankNode.sizes(a, overflow.offset(path[level]), 0, places[level]);
     }
     return rank;
@@ -205,7 +206,7 @@ final class RankTree {
   }
 
   /** The number of members below a bound, or also at it, when all scores are the same. */
-  long countBelow(byte[] a, int off, int len, boolean includesBound) {
+  long countBelow(ByteBuffer a, int off, int len, boolean includesBound) {
     setTarget(Target.TEXT, includesBound, 0);
     setText(a, off, len);
     return rankOfTarget();
@@ -218,7 +219,7 @@ final class RankTree {
   }
 
   private void setTargetBlock(int address, boolean includes) {
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     setTarget(Target.MEMBER, includes, ScoredMember.score(a, at));
     setText(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
@@ -233,7 +234,7 @@ final class RankTree {
     int address = top();
     int height = height();
     for (int level = 0; level < height; level++) {
-      byte[] a = overflow.chunk(address);
+      ByteBuffer a = overflow.chunk(address);
       int at = overflow.offset(address);
       int i = 0;
       for (int size; rest >= (size = RankNode.size(a, at, i)); i++) {
@@ -256,7 +257,7 @@ final class RankTree {
 
   /** Moves to the next entry; false when there is none. */
   boolean next() {
-    byte[] a = overflow.chunk(leaf);
+    ByteBuffer a = overflow.chunk(leaf);
     int at = overflow.offset(leaf);
     if (++place < RankNode.count(a, at)) {
       return true;
@@ -273,7 +274,7 @@ final class RankTree {
    * @return how many: {@code blocks.length} or 0
    */
   int next(int[] blocks) {
-    byte[] a = overflow.chunk(leaf);
+    ByteBuffer a = overflow.chunk(leaf);
     int at = overflow.offset(leaf);
     int count = RankNode.count(a, at);
     int n = blocks.length;
@@ -319,7 +320,7 @@ final class RankTree {
     boolean wanted = false;
     int i = places[height()];
     for (int node = path[height()]; node != 0; i = 0) {
-      byte[] a = overflow.chunk(node);
+      ByteBuffer a = overflow.chunk(node);
       int at = overflow.offset(node);
       for (int count = RankNode.count(a, at); i < count; i++) {
         long entry = RankNode.entry(a, at, i);
@@ -337,7 +338,7 @@ final class RankTree {
   }
 
   private boolean visit(int address, double end, ScoreWalk to) {
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     double there = ScoredMember.score(a, at);
     return there < end
@@ -349,10 +350,10 @@ final class RankTree {
   /**
    * Adds an entry for a member whose block has been written but is not in the tree yet.
    *
-   * @throws StoreFullException when there is no room; the tree is unchanged then
+   * @throws NoMemoryException when there is no room; the tree is unchanged then
    */
   void insert(int address) {
-    byte[] block = overflow.chunk(address);
+    ByteBuffer block = overflow.chunk(address);
     double ofScore = ScoredMember.score(block, overflow.offset(address));
     long entry = entry(ofScore, address);
     if (top() == 0) {
@@ -366,7 +367,7 @@ final class RankTree {
     allocateSpares();
     int height = height();
     int node = path[height];
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
     int i = places[height];
     if (spareCount == 0) {
@@ -381,7 +382,7 @@ final class RankTree {
     }
   }
 
-  private static void put(byte[] a, int at, int i, long entry) {
+  private static void put(ByteBuffer a, int at, int i, long entry) {
     RankNode.shift(a, at, i, 1);
     RankNode.setEntry(a, at, i, entry);
   }
@@ -409,7 +410,7 @@ final class RankTree {
     try {
       int level = height();
       for (; level >= 0; level--) {
-        byte[] a = overflow.chunk(path[level]);
+        ByteBuffer a = overflow.chunk(path[level]);
         int at = overflow.offset(path[level]);
         int capacity = RankNode.capacity(a, at);
         if (RankNode.count(a, at) < capacity) {
@@ -426,7 +427,7 @@ final class RankTree {
       assert height() + 1 < LEVELS_MAX;
       spares[spareCount] = newNode(true, SMALLEST_CAPACITY);
       spareCount++;
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       while (spareCount > 0) {
         freeNode(spares[--spareCount]);
       }
@@ -446,8 +447,8 @@ final class RankTree {
     assert level == 0;
     int old = path[level];
     int fresh = takeSpare();
-    byte[] a = overflow.chunk(old);
-    byte[] b = overflow.chunk(fresh);
+    ByteBuffer a = overflow.chunk(old);
+    ByteBuffer b = overflow.chunk(fresh);
     int at = overflow.offset(old);
     int bt = overflow.offset(fresh);
     int count = RankNode.count(a, at);
@@ -460,12 +461,12 @@ final class RankTree {
   }
 
   /** Splits the leaf of the last path, and adds the entry to one half. */
-  private void splitLeaf(byte[] a, int at, int i, long entry) {
+  private void splitLeaf(ByteBuffer a, int at, int i, long entry) {
     int count = RankNode.count(a, at);
     int next = RankNode.next(a, at);
     boolean appends = i == count && next == 0;
     int right = takeSpare();
-    byte[] b = overflow.chunk(right);
+    ByteBuffer b = overflow.chunk(right);
     int bt = overflow.offset(right);
     int kept = appends ? count : count / 2;
     move(a, at, kept, b, bt);
@@ -485,7 +486,7 @@ final class RankTree {
   }
 
   /** Moves everything after a position to an empty node. */
-  private static void move(byte[] a, int at, int from, byte[] b, int bt) {
+  private static void move(ByteBuffer a, int at, int from, ByteBuffer b, int bt) {
     int n = RankNode.count(a, at) - from;
     RankNode.copy(a, at, from, b, bt, 0, n);
     RankNode.setCount(b, bt, n);
@@ -494,14 +495,14 @@ final class RankTree {
 
   /** Adds a node that has been split off next to its origin in the level above. */
   private void addChild(int level, int left, int right, boolean appends) {
-    byte[] l = overflow.chunk(left);
-    byte[] r = overflow.chunk(right);
+    ByteBuffer l = overflow.chunk(left);
+    ByteBuffer r = overflow.chunk(right);
     int leftSize = RankNode.total(l, overflow.offset(left));
     int rightSize = RankNode.total(r, overflow.offset(right));
     long separator = RankNode.entry(r, overflow.offset(right), 0);
     if (level < 0) {
       int fresh = takeSpare();
-      byte[] a = overflow.chunk(fresh);
+      ByteBuffer a = overflow.chunk(fresh);
       int at = overflow.offset(fresh);
       RankNode.setSlot(a, at, 0, 0, left, leftSize);
       RankNode.setSlot(a, at, 1, separator, right, rightSize);
@@ -511,7 +512,7 @@ final class RankTree {
     }
     int node = path[level];
     int i = places[level] + 1;
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
     RankNode.addSize(a, at, i - 1, leftSize - RankNode.size(a, at, i - 1));
     if (RankNode.count(a, at) < RankNode.capacity(a, at)) {
@@ -523,7 +524,7 @@ final class RankTree {
       addSizes(level, 1);
     } else {
       int fresh = takeSpare();
-      byte[] b = overflow.chunk(fresh);
+      ByteBuffer b = overflow.chunk(fresh);
       int bt = overflow.offset(fresh);
       int count = RankNode.count(a, at);
       int kept = appends ? count - 1 : count / 2;
@@ -537,7 +538,7 @@ final class RankTree {
     }
   }
 
-  private static void putChild(byte[] a, int at, int i, long separator, int child, int size) {
+  private static void putChild(ByteBuffer a, int at, int i, long separator, int child, int size) {
     RankNode.shift(a, at, i, 1);
     RankNode.setSlot(a, at, i, separator, child, size);
   }
@@ -566,7 +567,7 @@ final class RankTree {
     int height = height();
     int node = path[height];
     int i = places[height];
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
     setTarget(Target.MEMBER, false, toScore);
     boolean isLast = i == RankNode.count(a, at) - 1;
@@ -604,7 +605,7 @@ final class RankTree {
     int height = height();
     int node = path[height];
     int i = places[height];
-    byte[] a = overflow.chunk(node);
+    ByteBuffer a = overflow.chunk(node);
     int at = overflow.offset(node);
     addSizes(height, -1);
     RankNode.shift(a, at, i + 1, -1);
@@ -622,7 +623,7 @@ final class RankTree {
     }
   }
 
-  private void renewSeparator(byte[] a, int at, int count) {
+  private void renewSeparator(ByteBuffer a, int at, int count) {
     if (count > 0) {
       setSeparator(RankNode.entry(a, at, 0));
       return;
@@ -640,13 +641,13 @@ final class RankTree {
       return;
     }
     int parent = path[level - 1];
-    byte[] p = overflow.chunk(parent);
+    ByteBuffer p = overflow.chunk(parent);
     int pt = overflow.offset(parent);
     int i = Math.max(places[level - 1] - 1, 0);
     int left = RankNode.child(p, pt, i);
     int right = RankNode.child(p, pt, i + 1);
-    byte[] a = overflow.chunk(left);
-    byte[] b = overflow.chunk(right);
+    ByteBuffer a = overflow.chunk(left);
+    ByteBuffer b = overflow.chunk(right);
     int at = overflow.offset(left);
     int bt = overflow.offset(right);
     int inLeft = RankNode.count(a, at);
@@ -674,12 +675,13 @@ final class RankTree {
   }
 
   /** The first separator of a node; for an inner node, its parent has it. */
-  private static long separatorOf(byte[] p, int pt, int i, byte[] node, int at) {
+  private static long separatorOf(ByteBuffer p, int pt, int i, ByteBuffer node, int at) {
     return RankNode.isInner(node, at) ? RankNode.entry(p, pt, i) : RankNode.entry(node, at, 0);
   }
 
   /** Distributes entries or children evenly between two neighbors. */
-  private static void share(byte[] p, int pt, int i, byte[] a, int at, byte[] b, int bt) {
+  private static void share(
+      ByteBuffer p, int pt, int i, ByteBuffer a, int at, ByteBuffer b, int bt) {
     int inLeft = RankNode.count(a, at);
     int inRight = RankNode.count(b, bt);
     int half = (inLeft + inRight) / 2;
@@ -702,7 +704,7 @@ final class RankTree {
   /** Removes a top node that has a single child. */
   private void lower() {
     int top = top();
-    byte[] a = overflow.chunk(top);
+    ByteBuffer a = overflow.chunk(top);
     int at = overflow.offset(top);
     if (height() > 0 && RankNode.count(a, at) == 1) {
       setTop(RankNode.child(a, at, 0), height() - 1);
@@ -735,7 +737,7 @@ final class RankTree {
       }
     }
     leaf = path[height];
-    byte[] a = overflow.chunk(leaf);
+    ByteBuffer a = overflow.chunk(leaf);
     int at = overflow.offset(leaf);
     int previous = RankNode.previous(a, at);
     int next = RankNode.next(a, at);
@@ -766,7 +768,7 @@ final class RankTree {
   }
 
   void freeBelow(int address) {
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     int count = RankNode.count(a, at);
     boolean inner = RankNode.isInner(a, at);
@@ -782,7 +784,7 @@ final class RankTree {
 
   /** Frees the block of a member. */
   void freeMember(int address) {
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     int at = overflow.offset(address);
     overflow.free(address, ScoredMember.end(a, at) - at);
   }

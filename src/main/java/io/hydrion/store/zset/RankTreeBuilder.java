@@ -1,7 +1,8 @@
 package io.hydrion.store.zset;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.OverflowBlocks;
-import io.hydrion.store.arena.StoreFullException;
+import java.nio.ByteBuffer;
 
 /**
  * Fills an empty {@link RankTree} with a known number of members in order: nodes become nearly
@@ -52,11 +53,11 @@ final class RankTreeBuilder {
   /**
    * Adds the next member, whose block has been written.
    *
-   * @throws StoreFullException when there is no room; the caller must then call {@link #freeAll},
+   * @throws NoMemoryException when there is no room; the caller must then call {@link #freeAll},
    *     which also frees this member if {@link #isAdded}
    */
   void append(int address) {
-    byte[] a = overflow.chunk(address);
+    ByteBuffer a = overflow.chunk(address);
     long entry = RankTree.entry(ScoredMember.score(a, overflow.offset(address)), address);
     if (current[0] == 0) {
       open(0, entry);
@@ -67,7 +68,7 @@ final class RankTreeBuilder {
       }
       lastLeaf = leaf;
     }
-    byte[] node = overflow.chunk(current[0]);
+    ByteBuffer node = overflow.chunk(current[0]);
     int at = overflow.offset(current[0]);
     int count = RankNode.count(node, at);
     RankNode.setEntry(node, at, count, entry);
@@ -114,7 +115,7 @@ final class RankTreeBuilder {
     if (current[above] == 0) {
       open(above, smallest[level]);
     }
-    byte[] a = overflow.chunk(current[above]);
+    ByteBuffer a = overflow.chunk(current[above]);
     int at = overflow.offset(current[above]);
     int count = RankNode.count(a, at);
     RankNode.setSlot(a, at, count, smallest[level], node, (int) totals[level]);

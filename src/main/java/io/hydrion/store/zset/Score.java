@@ -1,6 +1,7 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 
 /**
  * Encodes doubles in as few bytes as possible, and maps them to unsigned integers with the same
@@ -48,25 +49,25 @@ final class Score {
   }
 
   /** The size of the score at a position. */
-  static int sizeAt(byte[] a, int at) {
-    int tag = a[at] & 0xff;
+  static int sizeAt(ByteBuffer a, int at) {
+    int tag = Buffers.get(a, at) & 0xff;
     return tag < TAGS ? 1 : tag == UPPER ? 1 + UPPER_BYTES : tag - TAGS + 1;
   }
 
   /** Writes a score, and returns the position after it. */
-  static int put(byte[] a, int at, double score) {
+  static int put(ByteBuffer a, int at, double score) {
     long whole = (long) score;
     if (isWhole(score, whole)) {
       int n = wholeBytes(whole);
       if (n == 0) {
-        a[at] = (byte) whole;
+        Buffers.put(a, at, (byte) whole);
         return at + 1;
       }
       if (n <= WHOLE_BYTES_MAX) {
-        a[at] = (byte) (TAGS + n);
+        Buffers.put(a, at, (byte) (TAGS + n));
         long rest = whole;
         for (int i = at + 1; i <= at + n; i++) {
-          a[i] = (byte) rest;
+          Buffers.put(a, i, (byte) rest);
           rest >>= 8;
         }
         return at + 1 + n;
@@ -74,34 +75,34 @@ final class Score {
     }
     long bits = Double.doubleToRawLongBits(score);
     if ((int) bits == 0) {
-      a[at] = (byte) UPPER;
-      Bytes.putInt(a, at + 1, (int) (bits >>> 32));
+      Buffers.put(a, at, (byte) UPPER);
+      Buffers.putInt(a, at + 1, (int) (bits >>> 32));
       return at + 1 + UPPER_BYTES;
     }
-    a[at] = (byte) FULL;
-    Bytes.putLong(a, at + 1, bits);
+    Buffers.put(a, at, (byte) FULL);
+    Buffers.putLong(a, at + 1, bits);
     return at + BYTES_MAX;
   }
 
-  static double get(byte[] a, int at) {
-    int tag = a[at] & 0xff;
+  static double get(ByteBuffer a, int at) {
+    int tag = Buffers.get(a, at) & 0xff;
     if (tag < TAGS) {
       return tag;
     }
     if (tag == FULL) {
-      return Double.longBitsToDouble(Bytes.getLong(a, at + 1));
+      return Double.longBitsToDouble(Buffers.getLong(a, at + 1));
     }
     if (tag == UPPER) {
-      return Double.longBitsToDouble((long) Bytes.getInt(a, at + 1) << 32);
+      return Double.longBitsToDouble((long) Buffers.getInt(a, at + 1) << 32);
     }
     int n = tag - TAGS;
-    if (at + 9 <= a.length) {
+    if (at + 9 <= a.capacity()) {
       int unused = Long.SIZE - (n << 3);
-      return Bytes.getLong(a, at + 1) << unused >> unused;
+      return Buffers.getLong(a, at + 1) << unused >> unused;
     }
-    long whole = a[at + n];
+    long whole = Buffers.get(a, at + n);
     for (int i = at + n - 1; i > at; i--) {
-      whole = whole << 8 | a[i] & 0xff;
+      whole = whole << 8 | Buffers.get(a, i) & 0xff;
     }
     return whole;
   }

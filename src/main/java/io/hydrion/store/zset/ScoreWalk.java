@@ -1,5 +1,7 @@
 package io.hydrion.store.zset;
 
+import java.nio.ByteBuffer;
+
 /** Receives the members within a range of scores, and can skip some in advance. */
 public interface ScoreWalk {
   /**
@@ -14,5 +16,5 @@ public interface ScoreWalk {
    *
    * @return false to stop
    */
-  boolean visit(byte[] a, int at, int n, double score);
+  boolean visit(ByteBuffer a, int at, int n, double score);
 }

@@ -1,11 +1,12 @@
 package io.hydrion.store.zset;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.SeededHash;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 
 /**
  * Members and scores that a command collects before it returns or stores them: they can be looked
@@ -23,7 +24,8 @@ public final class ScoredList implements ScoredSource {
   private static final int BYTES_A_MEMBER = 40;
 
   private final long seed;
-  private byte[] text = new byte[FIRST_TEXT];
+  private final LongConsumer memory;
+  private ByteBuffer text = ByteBuffer.allocate(FIRST_TEXT);
   private int textLength;
   private int[] starts = new int[FIRST_MEMBERS + 1];
   private double[] scores = new double[FIRST_MEMBERS];
@@ -37,8 +39,10 @@ public final class ScoredList implements ScoredSource {
 
   /**
    * @param seed the seed of the hashes
+   * @param memory reserves so many more bytes, or throws
    */
-  public ScoredList(long seed) {
+  public ScoredList(long seed, LongConsumer memory) {
+    this.memory = memory;
     this.seed = seed;
   }
 
@@ -56,23 +60,23 @@ public final class ScoredList implements ScoredSource {
     return textLength;
   }
 
-  private int hash(byte[] a, int off, int len) {
+  private int hash(ByteBuffer a, int off, int len) {
     return (int) (SeededHash.of(a, off, len, seed) >>> 32);
   }
 
   /** The index of a member, or -1. */
-  public int find(byte[] a, int off, int len) {
+  public int find(ByteBuffer a, int off, int len) {
     return find(a, off, len, hash(a, off, len));
   }
 
-  private int find(byte[] a, int off, int len, int hash) {
+  private int find(ByteBuffer a, int off, int len, int hash) {
     int mask = table.length - 1;
     for (int i = hash & mask; table[i] != 0; i = i + 1 & mask) {
       int at = table[i] - 1;
       int start = starts[at];
       if (hashes[at] == hash
           && starts[at + 1] - start == len
-          && Bytes.equal(text, start, a, off, len)) {
+          && Buffers.equal(text, start, a, off, len)) {
         return at;
       }
     }
@@ -83,9 +87,9 @@ public final class ScoredList implements ScoredSource {
    * Adds a member unless it exists.
    *
    * @return the index of the existing member, or -1
-   * @throws StoreFullException when the heap has no room
+   * @throws NoMemoryException when the heap has no room
    */
-  public int addOrFind(byte[] a, int off, int len, double score) {
+  public int addOrFind(ByteBuffer a, int off, int len, double score) {
     int hash = hash(a, off, len);
     int there = find(a, off, len, hash);
     if (there < 0) {
@@ -95,18 +99,18 @@ public final class ScoredList implements ScoredSource {
   }
 
   /** Adds a member known to be absent. */
-  public void add(byte[] a, int off, int len, double score) {
+  public void add(ByteBuffer a, int off, int len, double score) {
     add(a, off, len, score, hash(a, off, len));
   }
 
-  private void add(byte[] a, int off, int len, double score, int hash) {
+  private void add(ByteBuffer a, int off, int len, double score, int hash) {
     if (size == scores.length) {
       growMembers();
     }
-    if (text.length - textLength < len) {
+    if (text.capacity() - textLength < len) {
       growText(len);
     }
-    System.arraycopy(a, off, text, textLength, len);
+    Buffers.copy(a, off, text, textLength, len);
     textLength += len;
     longest = Math.max(longest, len);
     scores[size] = score;
@@ -126,9 +130,10 @@ public final class ScoredList implements ScoredSource {
 
   private void growMembers() {
     int n = size * 2;
-    if (n < 0 || !Heap.hasRoomFor((long) n * BYTES_A_MEMBER)) {
-      throw StoreFullException.beforeChanges(2L * size * BYTES_A_MEMBER);
+    if (n < 0) {
+      throw NoMemoryException.forWork(2L * size * BYTES_A_MEMBER);
     }
+    memory.accept((long) size * BYTES_A_MEMBER);
     starts = Arrays.copyOf(starts, n + 1);
     scores = Arrays.copyOf(scores, n);
     hashes = Arrays.copyOf(hashes, n);
@@ -139,16 +144,14 @@ public final class ScoredList implements ScoredSource {
   }
 
   private void growText(int len) {
-    long wanted = Math.max(text.length * 2L, (long) textLength + len);
-    byte[] grown =
-        (long) textLength + len > Arena.BLOCK_MAX
-            ? null
-            : Heap.tryBytes((int) Math.min(wanted, Arena.BLOCK_MAX));
-    if (grown == null) {
-      throw StoreFullException.beforeChanges(wanted);
+    long wanted = Math.max(text.capacity() * 2L, (long) textLength + len);
+    if ((long) textLength + len > Arena.BLOCK_MAX) {
+      throw NoMemoryException.forWork(wanted);
     }
-    System.arraycopy(text, 0, grown, 0, textLength);
-    text = grown;
+    memory.accept(wanted - text.capacity());
+    byte[] grown = new byte[(int) Math.min(wanted, Arena.BLOCK_MAX)];
+    Buffers.copy(text, 0, grown, 0, textLength);
+    text = ByteBuffer.wrap(grown);
   }
 
   public double scoreAt(int at) {
@@ -221,7 +224,7 @@ public final class ScoredList implements ScoredSource {
     if (scores[a] != scores[b]) {
       return scores[a] < scores[b] ? -1 : 1;
     }
-    return Bytes.compare(
+    return Buffers.compare(
         text, starts[a], starts[a + 1] - starts[a], text, starts[b], starts[b + 1] - starts[b]);
   }
 
@@ -235,7 +238,7 @@ public final class ScoredList implements ScoredSource {
   }
 
   @Override
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return text;
   }
 

@@ -1,12 +1,14 @@
 package io.hydrion.store.zset;
 
+import java.nio.ByteBuffer;
+
 /** Supplies members and their scores one by one, in the order of a sorted set. */
 public interface ScoredSource {
   /** Moves to the first, then to the next member; false when there is none. */
   boolean next();
 
   /** The array that contains the current member. */
-  byte[] bytes();
+  ByteBuffer bytes();
 
   /** The start of the current member. */
   int offset();

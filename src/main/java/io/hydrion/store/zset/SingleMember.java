@@ -1,14 +1,16 @@
 package io.hydrion.store.zset;
 
+import java.nio.ByteBuffer;
+
 /** A single member as a source. */
 final class SingleMember implements ScoredSource {
-  private final byte[] bytes;
+  private final ByteBuffer bytes;
   private final int offset;
   private final int length;
   private final double score;
   private boolean isGiven;
 
-  SingleMember(byte[] bytes, int offset, int length, double score) {
+  SingleMember(ByteBuffer bytes, int offset, int length, double score) {
     this.bytes = bytes;
     this.offset = offset;
     this.length = length;
@@ -23,7 +25,7 @@ final class SingleMember implements ScoredSource {
   }
 
   @Override
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return bytes;
   }
 

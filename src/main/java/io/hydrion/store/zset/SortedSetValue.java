@@ -3,6 +3,7 @@ package io.hydrion.store.zset;
 import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_ENTRIES;
 import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_VALUE;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -10,10 +11,10 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.DefragCursor;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.index.HashTable;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Varint;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.random.RandomGenerator;
 
@@ -39,7 +40,7 @@ public final class SortedSetValue extends AggregateValue {
   @FunctionalInterface
   public interface MemberVisitor {
     /** Receives a member: {@code n} bytes starting at {@code at}, valid only during the call. */
-    void visit(byte[] a, int at, int n, double score);
+    void visit(ByteBuffer a, int at, int n, double score);
   }
 
   private final LinkedMembers linked;
@@ -67,7 +68,7 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   private int count() {
-    return Bytes.getShort(record(), keyEntry.valueOffset);
+    return Buffers.getShort(record(), keyEntry.valueOffset);
   }
 
   private int end() {
@@ -77,7 +78,7 @@ public final class SortedSetValue extends AggregateValue {
   // ---- the current member
 
   /** The array that contains the current member, until the next change. */
-  public byte[] bytes() {
+  public ByteBuffer bytes() {
     return isLinked() ? linked.bytes() : record();
   }
 
@@ -99,14 +100,14 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   /** Looks up a member and makes it the current one. */
-  public boolean find(byte[] a, int off, int len) {
+  public boolean find(ByteBuffer a, int off, int len) {
     if (!keyEntry.exists()) {
       return false;
     }
     if (isLinked()) {
       return linked.find(a, off, len);
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     int rank = 0;
     for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       if (ScoredMember.hasMember(r, at, a, off, len)) {
@@ -153,7 +154,7 @@ public final class SortedSetValue extends AggregateValue {
    *
    * @return whether the member is new
    */
-  public boolean put(byte[] a, int off, int len, double score) {
+  public boolean put(ByteBuffer a, int off, int len, double score) {
     boolean isNew = !find(a, off, len);
     if (isNew) {
       insert(a, off, len, score);
@@ -169,7 +170,7 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   /** Adds a member known to be absent, and makes it the current one. */
-  public void insert(byte[] a, int off, int len, double score) {
+  public void insert(ByteBuffer a, int off, int len, double score) {
     if (!isLinked()) {
       double packed = keepsSign ? score : score + 0.0; // converts -0 to 0
       long n = ScoredMember.bytes(packed, len);
@@ -177,7 +178,7 @@ public final class SortedSetValue extends AggregateValue {
       int count = keyEntry.exists() ? count() : 0;
       if (isSmall(count + 1, len) && old + n <= PACKED_BYTES_MAX) {
         resize(Encoding.PACKED, old + (int) n);
-        Bytes.putShort(record(), keyEntry.valueOffset, count + 1);
+        Buffers.putShort(record(), keyEntry.valueOffset, count + 1);
         putCell(old, (int) n, a, off, len, packed);
         grew(1);
         return;
@@ -201,8 +202,8 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   /** Writes a cell to its position among the others, which have the given total size. */
-  private void putCell(int bytes, int n, byte[] a, int off, int len, double score) {
-    byte[] r = record();
+  private void putCell(int bytes, int n, ByteBuffer a, int off, int len, double score) {
+    ByteBuffer r = record();
     int at = keyEntry.valueOffset + HEAD;
     int end = keyEntry.valueOffset + bytes;
     int rank = 0;
@@ -210,24 +211,25 @@ public final class SortedSetValue extends AggregateValue {
       at = ScoredMember.end(r, at);
       rank++;
     }
-    System.arraycopy(r, at, r, at + n, end - at);
+    Buffers.copy(r, at, r, at + n, end - at);
     ScoredMember.put(r, at, score, a, off, len);
     cell = at - keyEntry.valueOffset;
     place = rank;
   }
 
-  private static boolean isBefore(byte[] r, int at, double score, byte[] a, int off, int len) {
+  private static boolean isBefore(
+      ByteBuffer r, int at, double score, ByteBuffer a, int off, int len) {
     double there = ScoredMember.score(r, at);
     return there < score || (there == score && ScoredMember.compareMember(r, at, a, off, len) < 0);
   }
 
   /** Changes the score of the current member, which the caller passes again. */
-  public void change(byte[] a, int off, int len, double score) {
+  public void change(ByteBuffer a, int off, int len, double score) {
     if (isLinked()) {
       linked.change(a, off, len, score);
       return;
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     int at = keyEntry.valueOffset + cell;
     int old = ScoredMember.end(r, at) - at;
     double packed = score + 0.0;
@@ -238,7 +240,7 @@ public final class SortedSetValue extends AggregateValue {
       r = record();
       at = keyEntry.valueOffset + cell;
     }
-    System.arraycopy(r, at + old, r, at, keyEntry.valueOffset + length - at - old);
+    Buffers.copy(r, at + old, r, at, keyEntry.valueOffset + length - at - old);
     putCell(length - old, n, a, off, len, packed);
     if (n < old) {
       resize(Encoding.PACKED, length - old + n);
@@ -253,7 +255,7 @@ public final class SortedSetValue extends AggregateValue {
     into.build(members, source);
     try {
       link(built);
-    } catch (StoreFullException full) {
+    } catch (NoMemoryException full) {
       into.freeAll();
       throw full;
     }
@@ -275,7 +277,7 @@ public final class SortedSetValue extends AggregateValue {
       }
 
       @Override
-      public byte[] bytes() {
+      public ByteBuffer bytes() {
         return record();
       }
 
@@ -307,8 +309,8 @@ public final class SortedSetValue extends AggregateValue {
     long most = bytes + members * (Score.BYTES_MAX + Varint.size(longest));
     if (isSmall(members, longest) && most <= PACKED_BYTES_MAX) {
       resize(Encoding.PACKED, HEAD + (int) most);
-      byte[] r = record();
-      Bytes.putShort(r, keyEntry.valueOffset, (int) members);
+      ByteBuffer r = record();
+      Buffers.putShort(r, keyEntry.valueOffset, (int) members);
       int at = keyEntry.valueOffset + HEAD;
       while (source.next()) {
         at =
@@ -329,7 +331,7 @@ public final class SortedSetValue extends AggregateValue {
   /**
    * Removes a member; false when it does not exist. Removing the last one leaves an empty value.
    */
-  public boolean remove(byte[] a, int off, int len) {
+  public boolean remove(ByteBuffer a, int off, int len) {
     if (!find(a, off, len)) {
       return false;
     }
@@ -356,7 +358,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     seek(rank);
     int to = keyEntry.valueOffset + cell;
-    byte[] r = record();
+    ByteBuffer r = record();
     for (long i = 0; i < count; i++) {
       to = ScoredMember.end(r, to);
     }
@@ -364,10 +366,10 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   private void cut(int from, int to, int members) {
-    byte[] r = record();
+    ByteBuffer r = record();
     int value = keyEntry.valueOffset;
-    System.arraycopy(r, value + to, r, value + from, keyEntry.valueLength - to);
-    Bytes.putShort(r, value, count() - members);
+    Buffers.copy(r, value + to, r, value + from, keyEntry.valueLength - to);
+    Buffers.putShort(r, value, count() - members);
     resize(Encoding.PACKED, keyEntry.valueLength - (to - from));
     grew(-members);
   }
@@ -385,7 +387,7 @@ public final class SortedSetValue extends AggregateValue {
     if (isLinked()) {
       return linked.tree().countBelow(bound, includesBound);
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     int rank = 0;
     for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       double score = ScoredMember.score(r, at);
@@ -401,14 +403,14 @@ public final class SortedSetValue extends AggregateValue {
    * The number of members that sort before one by their bytes, or also equal it. Only meaningful if
    * all scores are the same.
    */
-  public long countBelow(byte[] a, int off, int len, boolean includesBound) {
+  public long countBelow(ByteBuffer a, int off, int len, boolean includesBound) {
     if (!keyEntry.exists()) {
       return 0;
     }
     if (isLinked()) {
       return linked.tree().countBelow(a, off, len, includesBound);
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     int rank = 0;
     for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       int order = ScoredMember.compareMember(r, at, a, off, len);
@@ -426,7 +428,7 @@ public final class SortedSetValue extends AggregateValue {
       linked.seek(rank);
       return;
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     int at = keyEntry.valueOffset + HEAD;
     place = (int) rank;
     if (cells.length <= place) {
@@ -469,7 +471,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     seek(0);
     do {
-      byte[] a = bytes();
+      ByteBuffer a = bytes();
       visitor.visit(a, offset(), length(), score());
     } while (next());
   }
@@ -486,7 +488,7 @@ public final class SortedSetValue extends AggregateValue {
       linked.tree().walk(from, end, to);
       return;
     }
-    byte[] r = record();
+    ByteBuffer r = record();
     double score;
     for (int at = keyEntry.valueOffset + HEAD, last = end();
         at < last && (score = ScoredMember.score(r, at)) < end;

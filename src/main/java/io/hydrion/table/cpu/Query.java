@@ -17,7 +17,6 @@ public final class Query {
   private final long now;
   private volatile boolean cancelled;
   private volatile boolean hasStarted;
-  private volatile boolean hasLackedMemory;
   private int batchRows = Scratch.ROWS;
 
   /**
@@ -56,15 +55,6 @@ public final class Query {
 
   public boolean hasStarted() {
     return hasStarted;
-  }
-
-  /** Whether an earlier attempt has failed for lack of memory. */
-  public boolean hasLackedMemory() {
-    return hasLackedMemory;
-  }
-
-  public void setLackedMemory() {
-    hasLackedMemory = true;
   }
 
   /** When the query began, as a TIMESTAMP. */

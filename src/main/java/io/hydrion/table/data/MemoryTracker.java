@@ -1,6 +1,7 @@
 package io.hydrion.table.data;
 
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.Reservation;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -20,8 +21,8 @@ public final class MemoryTracker {
 
   private final LongSupplier limit;
   private final @Nullable MemoryTracker shared;
+  private final @Nullable Reservation reservation;
   private final AtomicLong used = new AtomicLong();
-  private volatile long wanted;
 
   public MemoryTracker(long limit) {
     this(() -> limit);
@@ -29,11 +30,18 @@ public final class MemoryTracker {
 
   /** With a limit that may change. */
   public MemoryTracker(LongSupplier limit) {
-    this(limit, null);
+    this(limit, null, null);
   }
 
-  private MemoryTracker(LongSupplier limit, @Nullable MemoryTracker shared) {
+  /** For all queries of a server, whose limit is its work-memory. */
+  public MemoryTracker(Reservation reservation) {
+    this(() -> Long.MAX_VALUE, null, reservation);
+  }
+
+  private MemoryTracker(
+      LongSupplier limit, @Nullable MemoryTracker shared, @Nullable Reservation reservation) {
     this.limit = limit;
+    this.reservation = reservation;
     this.shared = shared;
   }
 
@@ -44,7 +52,7 @@ public final class MemoryTracker {
 
   /** As above, with a limit of its own. */
   public static MemoryTracker of(MemoryTracker shared, long limit) {
-    return new MemoryTracker(() -> limit, shared);
+    return new MemoryTracker(() -> limit, shared, null);
   }
 
   public static MemoryTracker unlimited() {
@@ -53,11 +61,17 @@ public final class MemoryTracker {
 
   /** Accounts for bytes before they are allocated; fails if they exceed the limit. */
   public void take(long bytes) {
+    if (reservation != null && !reservation.tryGrow(bytes)) {
+      throw new TableException(
+          TableException.Reason.MEMORY,
+          "the query needs more memory than 'work-memory' has free: queries hold %d bytes, %d more"
+              + " are wanted",
+          used.get(),
+          bytes);
+    }
     long before = used.get();
     long most = limit.getAsLong();
-    if (bytes >= CHECKED_MIN) {
-      wanted = Math.max(wanted, before + bytes);
-    }
+
     if (shared != null
         && before + bytes <= most
         && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
@@ -89,8 +103,8 @@ public final class MemoryTracker {
    * since a table may have a thousand columns.
    */
   public static void requireHeap(long bytes) {
-    if (bytes >= CHECKED_MIN ? !Heap.hasRoomFor(bytes) : isCheckDue(bytes) && Heap.isExhausted()) {
-      throw noRoom();
+    if (bytes >= CHECKED_MIN ? !Heap.fits(bytes, bytes) : isCheckDue(bytes) && Heap.isExhausted()) {
+      throw noMemory();
     }
   }
 
@@ -110,9 +124,9 @@ public final class MemoryTracker {
       requireHeap(bytes);
       return allocation.get();
     }
-    T allocated = Heap.tryAllocate(bytes, false, allocation);
+    T allocated = Heap.tryAllocate(bytes, allocation);
     if (allocated == null) {
-      throw noRoom();
+      throw noMemory();
     }
     return allocated;
   }
@@ -127,11 +141,14 @@ public final class MemoryTracker {
     return allocate(length, () -> Arrays.copyOfRange(from, offset, offset + length));
   }
 
-  private static TableException noRoom() {
+  private static TableException noMemory() {
     return new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
   }
 
   public void free(long bytes) {
+    if (reservation != null) {
+      reservation.add(-bytes);
+    }
     used.addAndGet(-bytes);
     if (shared != null) {
       shared.free(bytes);
@@ -141,11 +158,6 @@ public final class MemoryTracker {
   /** Releases all accounted memory, once none of it is needed. */
   public void releaseAll() {
     free(used.get());
-  }
-
-  /** At least the bytes that would have been needed at one time, had none been refused. */
-  public long wanted() {
-    return wanted;
   }
 
   public long used() {

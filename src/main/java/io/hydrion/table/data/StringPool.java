@@ -1,6 +1,5 @@
 package io.hydrion.table.data;
 
-import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.util.Arrays;
@@ -54,6 +53,6 @@ public record StringPool(byte[] bytes, int[] offsets, int size) {
   }
 
   public long memoryBytes() {
-    return Heap.arrayLength(bytes.length) + 4L * offsets.length;
+    return bytes.length + 4L * offsets.length;
   }
 }

@@ -7,6 +7,7 @@ import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.ZstdInputStream;
 import com.github.luben.zstd.ZstdOutputStream;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
@@ -106,7 +107,7 @@ public enum Codec {
   private static final int BROTLI_QUALITY = 5;
 
   private static final int BUFFER = 64 * 1024;
-  private static final int LENGTH_MAX = Integer.MAX_VALUE - Heap.ARRAY_HEADER;
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - SlabAllocator.ARRAY_HEADER;
 
   abstract void encode(byte[] from, OutputStream to, Packer packer) throws IOException;
 

@@ -199,29 +199,14 @@ public final class TableLog {
     private final ByteWriter out = new ByteWriter(bytes);
     private int length = 3 * Integer.BYTES;
     private long rows;
-    private boolean onlyMeasures;
-
-    /** The most that the query would have held, with the source's buffers. */
-    private long peakBytes;
 
     /** The query limits time and memory. */
     public Insertion(Query query) {
       this.query = query;
     }
 
-    /**
-     * The rows that a source adds. A query that has lacked memory reads them twice, first for their
-     * size, so that no keys are evicted for rows that can't fit.
-     */
+    /** The rows that a source adds. */
     public static Insertion of(Query query, Consumer<Insertion> source) {
-      if (query.hasLackedMemory()) {
-        Insertion measured = new Insertion(query);
-        measured.onlyMeasures = true;
-        source.accept(measured);
-        long more = Math.max(0, measured.peakBytes - query.memory().used());
-        query.memory().take(more);
-        query.memory().free(more);
-      }
       Insertion insertion = new Insertion(query);
       source.accept(insertion);
       return insertion;
@@ -244,12 +229,8 @@ public final class TableLog {
       }
       length = checkLength((long) length + bytes.size());
       rows += group.size();
-      if (onlyMeasures) {
-        peakBytes = Math.max(peakBytes, query.memory().used() + 2L * length);
-      } else {
-        query.memory().take(2L * bytes.size()); // finish() copies them
-        groups.add(bytes.toByteArray());
-      }
+      query.memory().take(2L * bytes.size()); // finish() copies them
+      groups.add(bytes.toByteArray());
     }
 
     public long rows() {

@@ -4,7 +4,6 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.command.KeyWalk;
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -88,7 +87,7 @@ final class CacheTables {
             ? Definition.of(TableAccess.table(request, entry).version())
             : null;
     Load load = new Load(request, old);
-    MemoryCheck.forWaiting(request);
+    request.reserveToWait();
     new WaitingTask<>(
             tables,
             load.query,

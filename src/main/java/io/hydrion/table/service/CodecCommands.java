@@ -4,7 +4,6 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.table.cpu.Query;
@@ -65,7 +64,7 @@ public final class CodecCommands {
     if (isOnGpu && !codec.packs()) {
       throw TableException.invalid("DEVICE GPU: %s runs only on the CPU", codec);
     }
-    MemoryCheck.forArguments(request);
+    request.reserve(2L * request.byteCount());
     byte[] data = request.copy(2);
     long max = request.settings().get(PROTO_MAX_BULK_LEN);
     Query query = tables.query(TableChanges.MILLIS_MAX);

@@ -8,6 +8,7 @@ import io.hydrion.json.JsonBudget;
 import io.hydrion.json.JsonKind;
 import io.hydrion.json.JsonStrings;
 import io.hydrion.json.service.JsonValue;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.AggregateValue;
@@ -15,13 +16,13 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.FieldRows;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -113,7 +114,7 @@ final class KeyScan {
       return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
     } catch (CommandError e) {
       throw TableException.refused(String.valueOf(e.getMessage()));
-    } catch (StoreFullException e) {
+    } catch (NoMemoryException e) {
       throw new TableException(TableException.Reason.MEMORY, "no room for a value from disk");
     }
   }
@@ -180,7 +181,7 @@ final class KeyScan {
       }
       for (byte[] field : fields) {
         addWork(1);
-        if (hash.find(field, 0, field.length) && hash.expireAt() > now()) {
+        if (hash.find(ByteBuffer.wrap(field), 0, field.length) && hash.expireAt() > now()) {
           row.add(copy(field, 0, field.length));
           row.add(copy(hash.bytes(), hash.valueOffset(), hash.valueLength()));
         }
@@ -220,10 +221,14 @@ final class KeyScan {
       return text.array();
     }
 
-    private byte[] copy(byte[] a, int off, int len) {
+    private byte[] copy(ByteBuffer a, int off, int len) {
       addWork(1 + len / KeyWalk.BYTES_A_UNIT);
       memory.take((long) VALUE_BYTES + len);
-      return MemoryTracker.copy(a, off, len);
+      return MemoryTracker.allocate(len, () -> Buffers.copy(a, off, len));
+    }
+
+    private byte[] copy(byte[] a, int off, int len) {
+      return copy(ByteBuffer.wrap(a), off, len);
     }
   }
 }

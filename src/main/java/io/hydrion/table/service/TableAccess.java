@@ -1,8 +1,5 @@
 package io.hydrion.table.service;
 
-import static io.hydrion.config.Directives.REPLICAOF;
-
-import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -11,7 +8,6 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.store.Entry;
-import io.hydrion.store.object.ObjectValue;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
 import io.hydrion.util.ByteKey;
@@ -50,18 +46,8 @@ public final class TableAccess {
 
   /** The table at an existing key. */
   static TableValue table(Request request, Entry entry) {
-    ObjectValue value = null;
-    if (entry.isObject()) {
-      value = request.db().partition(entry).object(entry);
-    } else if (entry.isString()) { // a primary of an earlier version may have sent it
-      value =
-          TableValue.TYPE.loader().upgrade(entry.bytes(), entry.valueOffset(), entry.valueLength());
-      boolean isPrimary = request.settings().get(REPLICAOF).isEmpty();
-      if (value != null && (isPrimary || request.hasFlag(CommandFlags.WRITE))) {
-        request.db().partition(entry).storeObject(entry, value, entry.expireAt(), entry.access());
-      }
-    }
-    if (value instanceof TableValue table) {
+    if (entry.isObject()
+        && request.db().partition(entry).object(entry) instanceof TableValue table) {
       return table;
     }
     throw new CommandError(entry.isString() ? NO_TABLE : Errors.WRONG_TYPE);
@@ -86,13 +72,10 @@ public final class TableAccess {
     void run(Request request, RespWriter out, T result);
   }
 
-  /**
-   * Lets the client wait for a task on a thread for queries. If a command that stores rows finds no
-   * room, keys make room and the task runs again.
-   */
+  /** Lets the client wait for a task on a thread for queries. */
   static <T> void await(
       TableService tables, Request request, Query query, Callable<T> task, Finish<T> finish) {
-    MemoryCheck.forWaiting(request);
+    request.reserveToWait();
     // Only queries have movable keys. One with INTO may run as long as any other.
     boolean isChange =
         request.hasFlag(CommandFlags.WRITE) && !request.hasFlag(CommandFlags.MOVABLEKEYS);

@@ -72,7 +72,8 @@ final class TableArguments {
     Object initial = null;
     if (hasValue) {
       ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
-      ValueText.append(value, request.bytes(), request.offset(at + 1), request.length(at + 1));
+      ValueText.append(
+          value, request.bytes(at + 1), request.offset(at + 1), request.length(at + 1));
       initial = value.view().get(0);
     }
     return schema.add(text(request, 3), type, nullable, initial);
@@ -111,6 +112,6 @@ final class TableArguments {
   private static boolean isMissing(Request request, int i, byte @Nullable [] missing) {
     return missing != null
         && request.length(i) == missing.length
-        && Bytes.equal(request.bytes(), request.offset(i), missing, 0, missing.length);
+        && Bytes.equal(request.bytes(i), request.offset(i), missing, 0, missing.length);
   }
 }

@@ -3,13 +3,12 @@ package io.hydrion.table.service;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
@@ -49,8 +48,6 @@ final class TableChanges {
 
   /** A compaction is dropped if more rows than this have been inserted meanwhile. */
   private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
-
-  private static final int LOGGED_COPIES = 3;
 
   private final TableService tables;
 
@@ -104,14 +101,13 @@ final class TableChanges {
         request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
   }
 
-  /** The record, which grows by copying, and its copies in log and backlog must not fail. */
-  private static boolean hasRoomToLog(Request request, long bytes) {
-    return !request.isLogged() || Heap.hasRoomFor(LOGGED_COPIES * bytes);
+  private static boolean tryReserveForLog(Request request, long bytes) {
+    return request.isReplaying() || request.worker().effects().tryReserve(bytes);
   }
 
-  private static void checkRoomToLog(Request request, long bytes) {
-    if (!hasRoomToLog(request, bytes)) {
-      throw StoreFullException.beforeChanges(LOGGED_COPIES * bytes);
+  private static void reserveForLog(Request request, long bytes) {
+    if (!tryReserveForLog(request, bytes)) {
+      throw NoMemoryException.forWork(bytes);
     }
   }
 
@@ -129,14 +125,14 @@ final class TableChanges {
 
   /** Stores a whole table at the key at an argument, whatever that holds. */
   static void store(Request request, int key, Built built, boolean keepsExpiry) {
-    checkRoomToLog(request, built.loggedBytes());
+    reserveForLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
     log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
     built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
   }
 
   private static TableValue append(Request request, TableValue table, Part part) {
-    checkRoomToLog(request, part.bytes().length);
+    reserveForLog(request, part.bytes().length);
     TableValue next = table.with(part);
     set(request, keyOf(request), next, true);
     log(request, keyOf(request), "APPEND", part.bytes());
@@ -244,13 +240,11 @@ final class TableChanges {
     if (!exists && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    MemoryCheck.forBytes(request.byteCount());
+    request.reserve(request.byteCount());
     Definition definition = table == null ? null : Definition.of(table.version());
     ByteSource data = ByteSource.of(request.retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
-    if (4L * request.byteCount() > tables.allowance()) {
-      query.setLackedMemory(); // it may, so its rows are measured first
-    }
+
     TableAccess.await(
         tables,
         request,
@@ -372,7 +366,7 @@ final class TableChanges {
   /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
   private void compact(Request request, TableValue table, Query query, CommandHandler then) {
     Table old = table.version();
-    if (table.bytes() > tables.allowance() / 3) {
+    if (table.bytes() > tables.availableBytes() / 3) {
       relocateSparseGroup(request, table, query, then);
       return;
     }
@@ -402,13 +396,13 @@ final class TableChanges {
     long held = old.snapshot().groups().stream().mapToLong(RowGroup::size).sum();
     boolean pays =
         change.deleted().length > 0 && change.inserted().size() == 0 && left > 0 && 2 * left < held;
-    return pays && table.bytes() / held * left <= tables.allowance() / 3
+    return pays && table.bytes() / held * left <= tables.availableBytes() / 3
         ? rewritten(old, old.snapshot().without(change.deleted()), query)
         : Optional.empty();
   }
 
   private static Optional<Built> rewritten(Table old, TableSnapshot rows, Query query) {
-    return ifRoom(
+    return ifMemory(
         () ->
             Built.of(
                 Definition.of(old),
@@ -424,8 +418,8 @@ final class TableChanges {
       return false;
     }
     Optional<Built> whole =
-        ifRoom(() -> withRowsSince(built, now.version(), firstRow, query))
-            .filter(all -> hasRoomToLog(request, all.loggedBytes()));
+        ifMemory(() -> withRowsSince(built, now.version(), firstRow, query))
+            .filter(all -> tryReserveForLog(request, all.loggedBytes()));
     query.memory().releaseAll();
     whole.ifPresent(all -> store(request, keyOf(request), all, true));
     return whole.isPresent();
@@ -459,14 +453,14 @@ final class TableChanges {
         () ->
             sparse.flatMap(
                 group ->
-                    ifRoom(
+                    ifMemory(
                         () ->
                             table.decode(
                                 TableLog.relocation(group, table.schema(), query.memory())))),
         (again, to, part) -> {
           TableValue now = find(again);
           if (part.isPresent()
-              && hasRoomToLog(again, part.get().bytes().length)
+              && tryReserveForLog(again, part.get().bytes().length)
               && now.hasOnlyGrownSince(table)) {
             relocateSparseGroup(again, append(again, now, part.get()), query, then);
           } else {
@@ -476,7 +470,7 @@ final class TableChanges {
   }
 
   /** Compaction is optional: a lack of memory must not keep rows from being deleted. */
-  private static <T> Optional<T> ifRoom(Supplier<T> work) {
+  private static <T> Optional<T> ifMemory(Supplier<T> work) {
     try {
       return Optional.of(work.get());
     } catch (TableException e) {

@@ -77,7 +77,6 @@ public final class TableCommands {
   private final TableService tables;
   private final TableChanges changes;
   private final CacheTables cache;
-  private final TableCursors cursors = new TableCursors();
 
   public TableCommands(TableService tables, Supplier<@Nullable Cluster> cluster) {
     cache = new CacheTables(tables, cluster);
@@ -471,9 +470,9 @@ public final class TableCommands {
         return;
       }
       if (id == 0) {
-        out.integer(cursors.open(cursor.at(end), now));
+        out.integer(tables.cursors.open(cursor.at(end), now));
       } else {
-        cursors.keep(id, cursor.at(end), now);
+        tables.cursors.keep(id, cursor.at(end), now);
         out.integer(id);
       }
       isKept = true;
@@ -501,7 +500,7 @@ public final class TableCommands {
         query,
         () -> {
           RespWriter reply = reply(resp3);
-          read(cursors.take(id, owner, now), id, rows, query, reply, now);
+          read(tables.cursors.take(id, owner, now), id, rows, query, reply, now);
           return reply;
         },
         (again, to, reply) -> TableReplies.copy(reply, to));
@@ -509,7 +508,7 @@ public final class TableCommands {
 
   private void deleteCursor(Request request, RespWriter out) {
     long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
-    cursors.take(id, Owner.of(request, 2), request.now()).memory().releaseAll();
+    tables.cursors.take(id, Owner.of(request, 2), request.now()).memory().releaseAll();
     out.ok();
   }
 

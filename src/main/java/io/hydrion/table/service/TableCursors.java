@@ -79,4 +79,10 @@ final class TableCursors {
       oldest.remove();
     }
   }
+
+  /** The server is closing. */
+  synchronized void closeAll() {
+    open.values().forEach(each -> each.cursor.memory.releaseAll());
+    open.clear();
+  }
 }

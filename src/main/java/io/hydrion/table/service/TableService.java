@@ -2,6 +2,7 @@ package io.hydrion.table.service;
 
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
@@ -26,31 +27,23 @@ public final class TableService implements AutoCloseable {
   /** How often a waiting command looks at its client and its timeout. */
   private static final long CHECK_MILLIS = 50;
 
-  /** Makes room on the heap for a waiting command, by eviction if need be. */
-  public interface Reclaim {
-    /**
-     * @param waitingBytes how much the command itself holds of {@link Part#WAITING}, at most
-     */
-    boolean makeRoom(long bytes, long waitingBytes);
-  }
-
-  final Reclaim reclaim;
   final RunningQueries running = new RunningQueries();
   private final Clock clock;
-  private final MemoryBudget budget;
 
   private final int threads = Runtime.getRuntime().availableProcessors();
+  final TableCursors cursors = new TableCursors();
+  private final WorkMemory work;
   private final MemoryTracker memory;
   private final ThreadPoolExecutor pool;
 
   private final GpuEngine gpu;
 
-  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim) {
-    this.reclaim = reclaim;
-    memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
+  public TableService(Clock clock, MemoryBudget budget) {
+    work = budget.work();
+    memory = new MemoryTracker(budget.work().reservation(Part.QUERIES));
     this.clock = clock;
     gpu = new GpuEngine(clock);
-    this.budget = budget;
+
     pool =
         new ThreadPoolExecutor(
             threads,
@@ -60,17 +53,11 @@ public final class TableService implements AutoCloseable {
             new ArrayBlockingQueue<>(WAITING_MAX),
             Thread.ofPlatform().daemon().name("hydrion-tables-", 0).factory());
     pool.allowCoreThreadTimeOut(true);
-    budget.register(Part.QUERIES, memory::used);
   }
 
-  /** The most that all queries may hold now, in bytes. */
-  long allowance() {
-    return budget.allowance(Part.QUERIES);
-  }
-
-  /** The most that eviction can raise the {@link #allowance} to. */
-  long allowanceMax() {
-    return budget.allowanceMax();
+  /** How much more queries could take now, in bytes. */
+  long availableBytes() {
+    return work.available();
   }
 
   /** Memory for data that outlives a query, taken from the budget shared by all queries. */
@@ -158,6 +145,7 @@ public final class TableService implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    cursors.closeAll();
     gpu.close();
   }
 }

@@ -1,6 +1,6 @@
 package io.hydrion.table.service;
 
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
@@ -14,13 +14,11 @@ import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
-import io.hydrion.table.format.LegacyTables;
 import io.hydrion.table.format.TableCodec;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A table as the value of a key. Immutable: each change stores a successor, which shares the
@@ -30,9 +28,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record TableValue(Table version, Object lineage) implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
-
-  /** About how much more room to ask for when a change does not fit into the heap, in bytes. */
-  private static final int SHORTAGE = 8 << 20;
 
   TableValue(Table version) {
     this(version, new Object());
@@ -47,7 +42,7 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
                 in.chunks(),
                 bytes -> {
                   if (bytes > bytesMax) {
-                    throw new StoreFullException("the table would not fit into maxmemory");
+                    throw new NoMemoryException("the table would not fit into maxmemory");
                   }
                 }));
       } catch (TableException e) {
@@ -55,20 +50,12 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
         throw new IOException(e.getMessage(), e);
       }
     }
-
-    @Override
-    public @Nullable ObjectValue upgrade(byte[] a, int off, int len) {
-      Table table = LegacyTables.read(a, off, len);
-      return table == null ? null : new TableValue(table);
-    }
   }
 
-  /**
-   * Reports a full heap as the store does, so that keys are evicted and replicas do not diverge.
-   */
+  /** Reports a full heap as the store does, so that replicas do not diverge. */
   static void checkHeap(TableException failure) {
     if (failure.reason() == TableException.Reason.MEMORY) {
-      throw StoreFullException.beforeChanges(SHORTAGE);
+      throw NoMemoryException.forWork(0);
     }
   }
 

@@ -1,6 +1,8 @@
 package io.hydrion.util.text;
 
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 
 /**
  * Glob patterns as in KEYS and PSUBSCRIBE: {@code *}, {@code ?}, {@code [a-z]}, {@code [^a]}, and a
@@ -22,11 +24,16 @@ public final class Glob {
   private Glob() {}
 
   public static boolean matches(byte[] pattern, byte[] text) {
-    return matches(pattern, 0, pattern.length, text, 0, text.length);
+    return matches(pattern, 0, pattern.length, ByteBuffer.wrap(text), 0, text.length);
   }
 
   public static boolean matches(
-      byte[] pattern, int patternOffset, int patternLength, byte[] text, int offset, int length) {
+      byte[] pattern,
+      int patternOffset,
+      int patternLength,
+      ByteBuffer text,
+      int offset,
+      int length) {
     return matches(pattern, patternOffset, patternLength, text, offset, length, false);
   }
 
@@ -39,7 +46,7 @@ public final class Glob {
       byte[] pattern,
       int patternOffset,
       int patternLength,
-      byte[] text,
+      ByteBuffer text,
       int offset,
       int length,
       boolean ignoresCase) {
@@ -71,7 +78,7 @@ public final class Glob {
           starText = t;
           continue;
         }
-        next = matchOne(pattern, p, patternEnd, text[t], ignoresCase);
+        next = matchOne(pattern, p, patternEnd, Buffers.get(text, t), ignoresCase);
         steps += Math.max(next, ~next) - p + 1;
         if (steps > STEPS_MAX) {
           return false;

@@ -1,10 +1,12 @@
 package io.hydrion.util.text;
 
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.MathContext;
 import java.math.RoundingMode;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +62,11 @@ public record LongDouble(boolean negative, long mantissa, int exponent, boolean 
     }
     boolean hex = end - at > 2 && a[at] == '0' && Bytes.lower(a[at + 1]) == 'x';
     return parseDigits(a, hex ? at + 2 : at, end, negative, hex ? 16 : 10);
+  }
+
+  /** As above. */
+  public static @Nullable LongDouble parse(ByteBuffer a, int off, int len) {
+    return len >= TEXT_MAX ? null : parse(Buffers.copy(a, off, len), 0, len);
   }
 
   public static LongDouble of(long value) {

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.zset.ScoredSource;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -26,7 +28,7 @@ class GeoHitsTest {
       int n = random.nextInt(200);
       long most = random.nextInt(4) == 0 ? Long.MAX_VALUE : 1 + random.nextInt(60);
       boolean farthest = random.nextBoolean();
-      GeoHits hits = new GeoHits(most, farthest);
+      GeoHits hits = new GeoHits(most, farthest, bytes -> {});
       List<Hit> model = fill(hits, n);
       model.sort(farthest ? NEAREST.reversed() : NEAREST);
       hits.sort();
@@ -47,7 +49,7 @@ class GeoHitsTest {
           new Hit(
               "m" + "x".repeat(random.nextInt(20)) + i, random.nextInt(100), random.nextInt(50));
       byte[] bytes = Bytes.of("__" + hit.member);
-      hits.add(bytes, 2, bytes.length - 2, hit.score, hit.distance);
+      hits.add(ByteBuffer.wrap(bytes), 2, bytes.length - 2, hit.score, hit.distance);
       model.add(hit);
     }
     return model;
@@ -61,7 +63,7 @@ class GeoHitsTest {
   void source_scoresOrDistances_inOrderOfASortedSet() {
     for (int round = 0; round < 1000; round++) {
       double unit = random.nextInt(3) * 1000;
-      GeoHits hits = new GeoHits(Long.MAX_VALUE, false);
+      GeoHits hits = new GeoHits(Long.MAX_VALUE, false, bytes -> {});
       List<Hit> model = fill(hits, random.nextInt(100));
       Comparator<Hit> order =
           Comparator.<Hit>comparingDouble(hit -> unit == 0 ? hit.score : hit.distance / unit);
@@ -69,7 +71,7 @@ class GeoHitsTest {
       ScoredSource source = hits.source(unit);
       for (Hit hit : model) {
         assertThat(source.next()).isTrue();
-        String member = Bytes.string(source.bytes(), source.offset(), source.length());
+        String member = Buffers.string(source.bytes(), source.offset(), source.length());
         assertThat(member).as("seed %d", seed).isEqualTo(hit.member);
         assertThat(source.score()).isEqualTo(unit == 0 ? hit.score : hit.distance / unit);
       }

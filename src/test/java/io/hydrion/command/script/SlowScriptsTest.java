@@ -201,8 +201,8 @@ class SlowScriptsTest {
   }
 
   @Test
-  void script_withAnEndlessReplyOnItsOwnThread_closesTheConnection() throws IOException {
+  void script_withAnEndlessReplyOnItsOwnThread_getsAnError() throws IOException {
     slow.send("EVAL", "local t, n = {}, 0 while n < 60 do t, n = {t, t}, n + 1 end return t", "0");
-    assertThat(slow.reply(WAIT_MILLIS)).isEqualTo(RawSocket.CLOSED);
+    assertThat(slow.reply(WAIT_MILLIS)).startsWith("-OOM the script has run");
   }
 }

@@ -2,7 +2,7 @@ package io.hydrion.command.set;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.command.BulkList;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -242,8 +242,8 @@ class SetsTest extends CommandTest {
   @Test
   void random_ofMoreThanClientsMayHold_isRefused() {
     run("SADD", "k", "a");
-    check("-" + BulkList.TOO_LARGE, "SRANDMEMBER", "k", "-9223372036854775807");
-    check("-" + BulkList.TOO_LARGE, "SRANDMEMBER", "k", "-4611686018427387904");
+    check("-" + NoMemoryException.WORK_ERROR, "SRANDMEMBER", "k", "-9223372036854775807");
+    check("-" + NoMemoryException.WORK_ERROR, "SRANDMEMBER", "k", "-4611686018427387904");
   }
 
   @Test

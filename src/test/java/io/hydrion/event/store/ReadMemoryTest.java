@@ -7,6 +7,11 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.ReadMemory.Reader;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.Reservation;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.testing.ManualClock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,8 +27,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ReadMemoryTest {
   private static final long LARGE = 15 << 20;
 
-  private boolean hasRoom = true;
-  private final ReadMemory memory = new ReadMemory(256 << 20, bytes -> hasRoom);
+  private final WorkMemory work =
+      new MemoryBudget(new SlabAllocator(null), new ManualClock(), 1 << 30).work();
+  private final Reservation others = work.reservation(MemoryBudget.Part.QUERIES);
+  private final ReadMemory memory =
+      new ReadMemory(8 << 20, work.reservation(MemoryBudget.Part.WAITING));
 
   private Held<Long> read(boolean isForwarded, long bytes) throws IOException {
     return read(isForwarded, Reader.INTERNAL, bytes);
@@ -110,11 +118,11 @@ class ReadMemoryTest {
   }
 
   @Test
-  void fullHeap_refusesOnlyLargeReads_whichKeepNothing() throws IOException {
-    hasRoom = false;
-    assertThatThrownBy(() -> read(false, LARGE)).hasMessageContaining("no memory");
+  void fullWorkMemory_refusesOnlyLargeReads_whichKeepNothing() throws IOException {
+    others.add(work.max());
+    assertThatThrownBy(() -> read(false, LARGE)).hasMessageContaining("work-memory");
     read(false, 100).close();
-    hasRoom = true;
+    others.close();
     read(false, LARGE).close();
   }
 }

@@ -1,7 +1,6 @@
 package io.hydrion.execution.eviction;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.within;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
@@ -11,6 +10,7 @@ import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.Reservation;
 import io.hydrion.store.Shard;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
@@ -41,7 +41,7 @@ class EvictionTest {
   }
 
   private void limitToOneByteLess() {
-    client.call("CONFIG", "SET", "maxmemory", Long.toString(engine.context().budget().used() - 1));
+    client.call("CONFIG", "SET", "maxmemory", Long.toString(engine.context().budget().data() - 1));
   }
 
   @Test
@@ -51,14 +51,14 @@ class EvictionTest {
       client.call("SET", "k" + i, "x".repeat(1000), "EX", "1000");
     }
     limitToOneByteLess();
-    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(EngineParts.eviction(engine).evictToLimit(worker)).isTrue();
     assertThat(client.call("DBSIZE")).isEqualTo(19L);
     client.call("CONFIG", "SET", "maxmemory", "0");
     for (int i = 0; i < 20; i++) {
       client.call("PERSIST", "k" + i);
     }
     limitToOneByteLess();
-    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isFalse();
+    assertThat(EngineParts.eviction(engine).evictToLimit(worker)).isFalse();
     assertThat(client.call("DBSIZE")).isEqualTo(19L);
   }
 
@@ -70,14 +70,14 @@ class EvictionTest {
       client.call("ACL", "SETUSER", "u" + i, "on", pattern);
     }
     engine.context().budget().refresh();
-    assertThat(engine.context().budget().charged()).isBetween(4L << 20, 6L << 20);
+    assertThat(engine.context().budget().data()).isBetween(4L << 20, 6L << 20);
     assertThat(client.call("ACL", "SETUSER", "u0", pattern + "y")).asString().contains("OOM");
     assertThat(client.call("ACL", "SETUSER", "u0", "off")).isEqualTo("OK");
     for (int i = 0; i < 40; i++) {
       client.call("ACL", "DELUSER", "u" + i);
     }
     engine.context().budget().refresh();
-    assertThat(engine.context().budget().charged()).isLessThan(100_000);
+    assertThat(engine.context().budget().data()).isLessThan(100_000);
   }
 
   @Test
@@ -95,7 +95,7 @@ class EvictionTest {
     clock.advanceMillis(100_000); // the worker's own clock still shows the beginning
     client.call("SET", "new", "x".repeat(1000));
     limitToOneByteLess();
-    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(EngineParts.eviction(engine).evictToLimit(worker)).isTrue();
     assertThat(client.call("EXISTS", "old")).isEqualTo(0L);
     assertThat(client.call("EXISTS", "new")).isEqualTo(1L);
   }
@@ -117,19 +117,19 @@ class EvictionTest {
         .contains("budget.queries, " + (100 << 20));
     engine.context().budget().register(Part.BACKLOG, () -> 10 << 20);
     engine.context().budget().refresh();
-    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(EngineParts.eviction(engine).evictToLimit(worker)).isTrue();
     assertThat(engine.context().keyspace().memory()).isBetween(8L << 20, 10L << 20);
   }
 
   @Test
-  void transientMemory_countsOnlyAHundredth_unlessTheHeapIsTheLimit() {
+  void work_displacesNoKeys() {
     MemoryBudget budget = engine.context().budget();
-    budget.register(Part.QUERIES, budget::capacity);
-    budget.refresh();
-    budget.setMaxmemory(200 << 20);
-    assertThat(budget.charged()).isCloseTo(2L << 20, within(100_000L));
-    budget.setMaxmemory(budget.capacity());
-    assertThat(budget.charged()).isCloseTo(budget.capacity() / 20, within(100_000L));
+    long before = budget.data();
+    try (Reservation query = budget.work().reservation(Part.QUERIES)) {
+      query.grow(budget.work().limit() / 2);
+      assertThat(budget.used()).isGreaterThanOrEqualTo(before + query.bytes());
+      assertThat(budget.data()).isEqualTo(before);
+    }
   }
 
   @Test

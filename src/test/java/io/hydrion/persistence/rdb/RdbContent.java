@@ -143,7 +143,7 @@ final class RdbContent implements RdbFileSink, ValueSink {
   public void streamEntry(long ms, long seq, ByteRanges words, int count) {
     StringBuilder entry = new StringBuilder(ms + "-" + seq);
     for (int i = 0; i < count; i++) {
-      entry.append(' ').append(Bytes.string(words.bytes(), words.offset(i), words.length(i)));
+      entry.append(' ').append(Bytes.string(words.bytes(i), words.offset(i), words.length(i)));
     }
     add("stream", entry.toString());
   }

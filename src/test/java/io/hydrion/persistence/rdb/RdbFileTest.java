@@ -18,6 +18,7 @@ import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -469,11 +470,6 @@ class RdbFileTest {
                 "aof-base",
                 0xc0,
                 1,
-                250,
-                14,
-                "hydrion-format",
-                0xc0,
-                2,
                 245,
                 12,
                 "#!lua name=x",
@@ -587,11 +583,11 @@ class RdbFileTest {
       for (int n : new int[] {1, 0, 1}) {
         pack.number(n);
       }
-      pack.text(Bytes.of("f"), 0, 1);
+      pack.text(ByteBuffer.wrap(Bytes.of("f")), 0, 1);
       for (int n : new int[] {0, 2, 0, 0}) {
         pack.number(n);
       }
-      pack.text(value, 0, value.length);
+      pack.text(ByteBuffer.wrap(value), 0, value.length);
       pack.number(4);
       out.length(16);
       out.int64(Long.reverseBytes(1000 + i));
@@ -618,7 +614,7 @@ class RdbFileTest {
       byte[] text = new byte[length - head];
       ListpackWriter pack = new ListpackWriter();
       pack.begin();
-      pack.text(text, 0, text.length);
+      pack.text(ByteBuffer.wrap(text), 0, text.length);
       int behind =
           length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : 4; // lpEncodeBacklen
       assertThat(pack.size()).isEqualTo(6 + length + behind);

@@ -4,6 +4,7 @@ import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.persistence.rdb.encoding.ListpackWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -371,7 +372,7 @@ final class RdbSamples {
     pack.begin();
     for (String word : words) {
       byte[] a = Bytes.of(word);
-      pack.text(a, 0, a.length);
+      pack.text(ByteBuffer.wrap(a), 0, a.length);
     }
     pack.writeTo(out);
   }
@@ -572,7 +573,7 @@ final class RdbSamples {
 
   private static void text(ListpackWriter pack, String word) {
     byte[] a = Bytes.of(word);
-    pack.text(a, 0, a.length);
+    pack.text(ByteBuffer.wrap(a), 0, a.length);
   }
 
   private void group(String name, int type, List<long[]> ids, long[] last, List<String> groups) {

@@ -429,10 +429,10 @@ class ConnectionLimitsTest {
 
   @ParameterizedTest
   @CsvSource({"SET, +OK", "EVENT.APPEND, *2"})
-  void largeRequestsBeyondTheAllowance_waitInsteadOfBeingClosed(
+  void largeRequestsBeyondWorkMemory_waitInsteadOfBeingClosed(
       String command, String reply, @TempDir Path directory) throws Exception {
-    start("dir " + directory, "io-threads 1");
-    TestServers.backend(server).context().clientMemory().setAvailable(3L * 36 * VALUE);
+    start(
+        "dir " + directory, "io-threads 1", "maxmemory " + 12 * VALUE, "work-memory " + 36 * VALUE);
     int bytes = 4 * VALUE;
     String head =
         "*3\r\n$%d\r\n%s\r\n$1\r\na\r\n$%d\r\n".formatted(command.length(), command, bytes);

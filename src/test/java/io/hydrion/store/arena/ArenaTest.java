@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Buffers;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class ArenaTest {
   private static final int SHARED_MAX = 64 * 1024;
 
-  private final Arena arena = new Arena(new SlabAllocator(), bytes -> {});
+  private final Arena arena = new Arena(new SlabAllocator(null), bytes -> {});
 
   /** The blocks in use by their first byte, each with the byte after its last. */
   private final TreeMap<Long, Long> inUse = new TreeMap<>();
@@ -159,10 +160,10 @@ class ArenaTest {
     Map.Entry<Long, Long> before = inUse.lowerEntry(end);
     assertThat(before == null || before.getValue() <= start).as("no overlap").isTrue();
     assertThat(arena.offset(block.address) + bytes)
-        .isLessThanOrEqualTo(arena.chunk(block.address).length);
+        .isLessThanOrEqualTo(arena.chunk(block.address).capacity());
     inUse.put(start, end);
     int offset = arena.offset(block.address);
-    Arrays.fill(arena.chunk(block.address), offset, offset + bytes, fill);
+    Buffers.fill(arena.chunk(block.address), offset, offset + bytes, fill);
     return block;
   }
 
@@ -173,11 +174,11 @@ class ArenaTest {
   }
 
   private void free(Block block) {
-    byte[] chunk = arena.chunk(block.address);
+    ByteBuffer chunk = arena.chunk(block.address);
     int offset = arena.offset(block.address);
     for (int i = 0; i < block.bytes; i++) {
-      if (chunk[offset + i] != block.fill) {
-        throw new AssertionError("byte " + i + " of " + block + " is " + chunk[offset + i]);
+      if (chunk.get(offset + i) != block.fill) {
+        throw new AssertionError("byte " + i + " of " + block + " is " + chunk.get(offset + i));
       }
     }
     inUse.remove(block.start());

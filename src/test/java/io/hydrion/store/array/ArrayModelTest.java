@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +24,7 @@ class ArrayModelTest extends ModelTest {
   }
 
   private ArrayValue array(byte[] ofKey) {
-    findAfterDefragmenting(entry, ofKey);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(ofKey));
     ArrayValue array = new ArrayValue(this, partition, entry);
     array.open(partition, entry);
     return array;
@@ -89,8 +91,8 @@ class ArrayModelTest extends ModelTest {
   private void put(NavigableMap<Long, String> model, int kind) {
     long index = index(kind);
     String element = element();
-    byte[] a = Bytes.of(element);
-    assertThat(array().put(index, a, 0, a.length)).isEqualTo(model.put(index, element) == null);
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of(element));
+    assertThat(array().put(index, a, 0, a.capacity())).isEqualTo(model.put(index, element) == null);
   }
 
   private void remove(NavigableMap<Long, String> model, int kind) {
@@ -144,7 +146,7 @@ class ArrayModelTest extends ModelTest {
   }
 
   private static String selected(ArrayValue array) {
-    return array.index() + "=" + Bytes.string(array.bytes(), array.offset(), array.length());
+    return array.index() + "=" + Buffers.string(array.bytes(), array.offset(), array.length());
   }
 
   private void checkCopy(NavigableMap<Long, String> model) {
@@ -166,17 +168,17 @@ class ArrayModelTest extends ModelTest {
   /** Neither a high index nor what has been removed takes memory. */
   @Test
   void memory_isBoundedByTheElements() {
-    byte[] a = Bytes.of("0123456789");
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of("0123456789"));
     for (int n = 10; n <= 100_000; n *= 10) {
       for (int i = 0; i < n; i++) {
-        array().put(i, a, 0, a.length);
+        array().put(i, a, 0, a.capacity());
       }
       assertThat(partition.memory()).isLessThan(n * 10L * 3 / 2 + 1000);
       array().remove(10, -2);
       assertThat(partition.memory()).isLessThan(1000);
       deleteAll();
       for (int i = 0; i < n; i++) {
-        array().put(-2 - i * 0xffff_ffff_ffffL, a, 0, a.length);
+        array().put(-2 - i * 0xffff_ffff_ffffL, a, 0, a.capacity());
       }
       assertThat(partition.memory()).isLessThan(n * 80L + 1000);
       deleteAll();

@@ -7,7 +7,9 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.Partition;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
@@ -31,7 +33,7 @@ class HashExpiryModelTest extends ModelTest {
   }
 
   private void open() {
-    findAfterDefragmenting(entry, key);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(key));
     hash.open(partition, entry);
     hash.setNow(now, true, null);
   }
@@ -76,17 +78,18 @@ class HashExpiryModelTest extends ModelTest {
       case 0, 1, 2 -> put(field, Partition.NEVER, isLive);
       case 3, 4 -> put(field, soon(), isLive);
       case 5, 6 -> {
-        assertThat(hash.findLive(bytes, 0, bytes.length)).isEqualTo(isLive);
+        assertThat(hash.findLive(ByteBuffer.wrap(bytes), 0, bytes.length)).isEqualTo(isLive);
         if (isLive) {
           long at = random.nextInt(3) == 0 ? Partition.NEVER : soon();
-          hash.setExpiry(bytes, 0, bytes.length, at);
+          hash.setExpiry(ByteBuffer.wrap(bytes), 0, bytes.length, at);
           model.put(field, new Field(old.value, at));
         } else {
           model.remove(field);
         }
       }
       case 7 ->
-          assertThat(hash.remove(bytes, 0, bytes.length)).isEqualTo(model.remove(field) != null);
+          assertThat(hash.remove(ByteBuffer.wrap(bytes), 0, bytes.length))
+              .isEqualTo(model.remove(field) != null);
       case 8 -> {
         boolean found = hash.randomLive(random);
         if (found) {
@@ -103,7 +106,7 @@ class HashExpiryModelTest extends ModelTest {
       }
       case 10 -> move();
       default -> {
-        boolean found = hash.findLive(bytes, 0, bytes.length);
+        boolean found = hash.findLive(ByteBuffer.wrap(bytes), 0, bytes.length);
         assertThat(found).isEqualTo(isLive);
         if (found) {
           assertThat(valueAtHand()).isEqualTo(old.value);
@@ -123,12 +126,21 @@ class HashExpiryModelTest extends ModelTest {
     byte[] bytes = Bytes.of(field);
     int length = random.nextInt(random.nextInt(200) == 0 ? 2_000 : 50);
     String value = "v".repeat(length);
-    assertThat(hash.put(bytes, 0, bytes.length, Bytes.of(value), 0, length, at)).isEqualTo(!isLive);
+    assertThat(
+            hash.put(
+                ByteBuffer.wrap(bytes),
+                0,
+                bytes.length,
+                ByteBuffer.wrap(Bytes.of(value)),
+                0,
+                length,
+                at))
+        .isEqualTo(!isLive);
     model.put(field, new Field(value, at));
   }
 
   private String valueAtHand() {
-    return Bytes.string(hash.bytes(), hash.valueOffset(), hash.valueLength());
+    return Buffers.string(hash.bytes(), hash.valueOffset(), hash.valueLength());
   }
 
   /** Which fields have gone is for the next check to see, but only expired ones may have. */
@@ -138,7 +150,7 @@ class HashExpiryModelTest extends ModelTest {
     while (fields.hasNext()) {
       Map.Entry<String, Field> field = fields.next();
       byte[] bytes = Bytes.of(field.getKey());
-      if (field.getValue().expireAt <= now && !hash.find(bytes, 0, bytes.length)) {
+      if (field.getValue().expireAt <= now && !hash.find(ByteBuffer.wrap(bytes), 0, bytes.length)) {
         fields.remove();
       }
     }
@@ -171,7 +183,7 @@ class HashExpiryModelTest extends ModelTest {
     Map<String, Field> all = new HashMap<>();
     hash.forEach(
         (a, f, fl, v, vl, at) ->
-            all.put(Bytes.string(a, f, fl), new Field(Bytes.string(a, v, vl), at)));
+            all.put(Buffers.string(a, f, fl), new Field(Buffers.string(a, v, vl), at)));
     assertThat(all).isEqualTo(model);
     assertThat(hash.size()).isEqualTo(model.size());
     long live = model.values().stream().filter(f -> f.expireAt > now).count();

@@ -11,7 +11,7 @@ import io.hydrion.store.stream.StreamBlocks;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
-import io.hydrion.util.Bytes;
+import io.hydrion.util.Buffers;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Random;
@@ -102,7 +102,7 @@ class IdTreeTest {
     boolean isNew = tree.insert(id.ms, id.seq);
     assertThat(isNew).isEqualTo(model.put(id, value) == null);
     assertThat(at()).isEqualTo(id);
-    Bytes.putInt(tree.bytes(), tree.value() + 8, value);
+    Buffers.putInt(tree.bytes(), tree.value() + 8, value);
   }
 
   private Id at() {
@@ -140,7 +140,7 @@ class IdTreeTest {
     for (Map.Entry<Id, Integer> e : model.entrySet()) {
       assertThat(more).isTrue();
       assertThat(at()).isEqualTo(e.getKey());
-      assertThat(Bytes.getInt(tree.bytes(), tree.value() + 8)).isEqualTo(e.getValue());
+      assertThat(Buffers.getInt(tree.bytes(), tree.value() + 8)).isEqualTo(e.getValue());
       more = tree.next();
     }
     assertThat(more).isFalse();

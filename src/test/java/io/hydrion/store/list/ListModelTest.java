@@ -8,8 +8,10 @@ import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,10 +21,10 @@ import org.junit.jupiter.api.Test;
 class ListModelTest extends ModelTest {
 
   private ListValue list() {
-    return list(key);
+    return list(ByteBuffer.wrap(key));
   }
 
-  private ListValue list(byte[] ofKey) {
+  private ListValue list(ByteBuffer ofKey) {
     findAfterDefragmenting(entry, ofKey);
     ListValue list = new ListValue(this, partition, entry);
     list.open(partition, entry);
@@ -84,25 +86,25 @@ class ListModelTest extends ModelTest {
   }
 
   private void add(List<String> model, String element) {
-    byte[] a = Bytes.of(element);
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of(element));
     ListValue list = list();
     int choice = random.nextInt(10);
     if (choice < 6 || model.isEmpty()) {
       boolean front = choice % 2 == 0;
-      list.push(a, 0, a.length, front);
+      list.push(a, 0, a.capacity(), front);
       model.add(front ? 0 : model.size(), element);
       return;
     }
     int index = index(model);
     list.seek(index);
-    assertThat(Bytes.string(list.bytes(), list.offset(), list.length()))
+    assertThat(Buffers.string(list.bytes(), list.offset(), list.length()))
         .isEqualTo(model.get(index));
     if (choice < 8) {
-      list.set(a, 0, a.length);
+      list.set(a, 0, a.capacity());
       model.set(index, element);
     } else {
       boolean before = choice == 8;
-      list.insert(a, 0, a.length, before);
+      list.insert(a, 0, a.capacity(), before);
       model.add(before ? index : index + 1, element);
     }
   }
@@ -136,7 +138,9 @@ class ListModelTest extends ModelTest {
         int next = front ? index : index - 1;
         assertThat(more).isEqualTo(next >= 0 && next < model.size());
         if (more) {
-          assertThat(list.is(Bytes.of(model.get(next)), 0, model.get(next).length())).isTrue();
+          assertThat(
+                  list.is(ByteBuffer.wrap(Bytes.of(model.get(next))), 0, model.get(next).length()))
+              .isTrue();
         }
         list.compact();
       }
@@ -149,12 +153,12 @@ class ListModelTest extends ModelTest {
 
   private void removeMatching(ListValue list, List<String> model, boolean forward) {
     String element = model.get(random.nextInt(model.size()));
-    byte[] a = Bytes.of(element);
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of(element));
     int most = 1 + random.nextInt(8);
     int at = forward ? 0 : model.size() - 1;
     list.end(forward);
     for (boolean more = true; more && most > 0; ) {
-      if (list.is(a, 0, a.length)) {
+      if (list.is(a, 0, a.capacity())) {
         more = list.remove(forward);
         assertThat(model.remove(at)).isEqualTo(element);
         at -= forward ? 0 : 1;
@@ -168,10 +172,10 @@ class ListModelTest extends ModelTest {
   }
 
   private void check(List<String> model, byte[] ofKey) {
-    ListValue list = list(ofKey);
+    ListValue list = list(ByteBuffer.wrap(ofKey));
     assertThat(list.size()).isEqualTo(model.size());
     List<String> all = new ArrayList<>();
-    list.forEach((a, at, n) -> all.add(Bytes.string(a, at, n)));
+    list.forEach((a, at, n) -> all.add(Buffers.string(a, at, n)));
     assertThat(all).isEqualTo(model);
     if (model.isEmpty()) {
       return;
@@ -179,13 +183,14 @@ class ListModelTest extends ModelTest {
     List<String> backward = new ArrayList<>();
     list.end(false);
     do {
-      backward.add(Bytes.string(list.bytes(), list.offset(), list.length()));
+      backward.add(Buffers.string(list.bytes(), list.offset(), list.length()));
     } while (list.previous());
     assertThat(backward.reversed()).isEqualTo(model);
     for (int i = 0; i < 20; i++) {
       int index = index(model);
       list.seek(index);
-      assertThat(list.is(Bytes.of(model.get(index)), 0, model.get(index).length())).isTrue();
+      assertThat(list.is(ByteBuffer.wrap(Bytes.of(model.get(index))), 0, model.get(index).length()))
+          .isTrue();
     }
   }
 
@@ -202,7 +207,7 @@ class ListModelTest extends ModelTest {
     byte[] moved = Bytes.of("moved");
     Entry third = new Entry().key(moved, 0, moved.length, keyspace.seed());
     partition.find(third);
-    list(copy);
+    list(ByteBuffer.wrap(copy));
     partition.storeMoved(third, partition, entry);
     delete(copy);
     check(model, moved);
@@ -214,11 +219,11 @@ class ListModelTest extends ModelTest {
   @Test
   void memory_isBoundedByTheElements() {
     lookUpsPerStep = 1000;
-    byte[] a = Bytes.of("0123456789");
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of("0123456789"));
     long before = 0;
     for (int n = 10; n <= 100_000; n *= 10) {
       for (int i = 0; i < n; i++) {
-        list().push(a, 0, a.length, i % 3 == 0);
+        list().push(a, 0, a.capacity(), i % 3 == 0);
       }
       long full = partition.memory();
       assertThat(full).isLessThan(n * 12L * 5 / 4 + 1000);
@@ -228,7 +233,7 @@ class ListModelTest extends ModelTest {
       assertThat(partition.memory()).isLessThan(1000);
       assertThat(partition.memory()).isGreaterThan(before);
       for (int i = 0; i < 3 * n; i++) {
-        list().push(a, 0, a.length, true);
+        list().push(a, 0, a.capacity(), true);
         list().pop(false);
       }
       assertThat(partition.memory()).isLessThan(1000);
@@ -240,14 +245,14 @@ class ListModelTest extends ModelTest {
   @Test
   void smallList_costsLittle() {
     int lists = 10_000;
-    byte[] a = Bytes.of("value:123");
+    ByteBuffer a = ByteBuffer.wrap(Bytes.of("value:123"));
     for (int i = 0; i < lists; i++) {
-      byte[] name = Bytes.of("key:" + (100_000 + i));
+      ByteBuffer name = ByteBuffer.wrap(Bytes.of("key:" + (100_000 + i)));
       for (int j = 0; j < 10; j++) {
-        list(name).push(a, 0, a.length, false);
+        list(name).push(a, 0, a.capacity(), false);
       }
     }
-    long payload = 10L + 10 * a.length;
+    long payload = 10L + 10 * a.capacity();
     assertThat(partition.memory() / lists - payload).isLessThanOrEqualTo(60);
   }
 }

@@ -14,7 +14,9 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.Random;
 import java.util.Set;
@@ -81,8 +83,10 @@ class SetMemoryTest {
   private void fill(String key, int size) {
     SetValue set = set(0, find(0, key));
     for (int i = 0; i < size; i++) {
-      byte[] member = Bytes.of(key + ":member:" + i + (i % 1000 == 999 ? "x".repeat(3000) : ""));
-      assertThat(set.add(member, 0, member.length)).isTrue();
+      ByteBuffer member =
+          ByteBuffer.wrap(
+              Bytes.of(key + ":member:" + i + (i % 1000 == 999 ? "x".repeat(3000) : "")));
+      assertThat(set.add(member, 0, member.capacity())).isTrue();
     }
   }
 
@@ -92,10 +96,10 @@ class SetMemoryTest {
     SetValue set = set(database, entry);
     assertThat(set.size()).isEqualTo(size);
     Set<String> members = new HashSet<>();
-    set.forEach((a, at, n) -> members.add(Bytes.string(a, at, n)));
+    set.forEach((a, at, n) -> members.add(Buffers.string(a, at, n)));
     assertThat(members).hasSize(size).allMatch(member -> member.startsWith(owner + ":member:"));
     byte[] first = Bytes.of(owner + ":member:0");
-    assertThat(set.contains(first, 0, first.length)).isTrue();
+    assertThat(set.contains(ByteBuffer.wrap(first), 0, first.length)).isTrue();
   }
 
   private void delete(int database, String key) {
@@ -179,7 +183,7 @@ class SetMemoryTest {
           check(database, other, "k", size);
           SetValue set = set(database, find(database, other));
           byte[] more = Bytes.of("k:member:more");
-          assertThat(set.add(more, 0, more.length)).isTrue();
+          assertThat(set.add(ByteBuffer.wrap(more), 0, more.length)).isTrue();
           check(database, other, "k", size + 1);
           delete(database, other);
           assertNothingLeft();
@@ -196,8 +200,8 @@ class SetMemoryTest {
         ValueDraft draft = new ValueDraft(limits, keyspace);
         SetValue set = draft.set();
         for (int i = 0; i < size; i++) {
-          byte[] member = Bytes.of("new:member:" + i);
-          set.addAbsent(member, 0, member.length);
+          ByteBuffer member = ByteBuffer.wrap(Bytes.of("new:member:" + i));
+          set.addAbsent(member, 0, member.capacity());
         }
         check(0, "old", "old", replaced);
         Entry entry = find(0, "old");

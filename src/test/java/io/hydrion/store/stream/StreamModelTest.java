@@ -2,15 +2,17 @@ package io.hydrion.store.stream;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -32,6 +34,11 @@ class StreamModelTest extends ModelTest {
 
   /** Fields and values as ranges of bytes. */
   private record Words(byte[] bytes, int[] offsets) implements ByteRanges {
+    @Override
+    public byte[] bytes(int i) {
+      return bytes;
+    }
+
     static Words of(List<String> words) {
       int[] offsets = new int[words.size() + 1];
       for (int i = 0; i < words.size(); i++) {
@@ -56,7 +63,7 @@ class StreamModelTest extends ModelTest {
   private final Map<String, TreeMap<Id, Pending>> pending = new HashMap<>();
 
   private StreamValue stream() {
-    findAfterDefragmenting(entry, key);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(key));
     StreamValue stream = new StreamValue(this, partition, entry);
     stream.open(partition, entry);
     return stream;
@@ -103,13 +110,13 @@ class StreamModelTest extends ModelTest {
         () -> {
           if (isArmed[0] && random.nextInt(4) == 0) {
             isArmed[0] = false;
-            throw new StoreFullException("test");
+            throw new NoMemoryException("test");
           }
         };
     long[] used = {0};
     Arena arena =
         new Arena(
-            new SlabAllocator(),
+            new SlabAllocator(null),
             bytes -> {
               if (bytes > 0) {
                 mayFail.run();
@@ -134,11 +141,11 @@ class StreamModelTest extends ModelTest {
               mayFail.run();
               entries[0]++;
             });
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         assertThat(entries[0]).isEqualTo(before);
       }
       isArmed[0] = false;
-      int found = producers.find(producer, 0, producer.length, id, 0, id.length);
+      int found = producers.find(ByteBuffer.wrap(producer), 0, producer.length, id, 0, id.length);
       assertThat(found != 0).isEqualTo(entries[0] > before);
       assertThat(producers.exists()).isEqualTo(entries[0] > 0);
     }
@@ -246,14 +253,14 @@ class StreamModelTest extends ModelTest {
     }
     String name = "group" + random.nextInt(5);
     byte[] bytes = Bytes.of(name);
-    ConsumerGroup group = stream.group(bytes, 0, bytes.length);
+    ConsumerGroup group = stream.group(ByteBuffer.wrap(bytes), 0, bytes.length);
     assertThat(group != null).isEqualTo(groups.containsKey(name));
     if (group == null) {
-      stream.createGroup(bytes, 0, bytes.length, 0, 0, 0);
+      stream.createGroup(ByteBuffer.wrap(bytes), 0, bytes.length, 0, 0, 0);
       groups.put(name, new TreeMap<>());
       pending.put(name, new TreeMap<>(UNSIGNED));
     } else if (random.nextInt(500) == 0) {
-      assertThat(stream.destroyGroup(bytes, 0, bytes.length)).isTrue();
+      assertThat(stream.destroyGroup(ByteBuffer.wrap(bytes), 0, bytes.length)).isTrue();
       groups.remove(name);
       pending.remove(name);
     } else {
@@ -266,10 +273,10 @@ class StreamModelTest extends ModelTest {
       ConsumerGroup group, Map<String, Id> consumers, TreeMap<Id, Pending> ofGroup) {
     String name = "consumer" + random.nextInt(random.nextInt(10) == 0 ? 300 : 5);
     byte[] bytes = Bytes.of(name);
-    int consumer = group.consumer(bytes, 0, bytes.length);
+    int consumer = group.consumer(ByteBuffer.wrap(bytes), 0, bytes.length);
     assertThat(consumer != 0).isEqualTo(consumers.containsKey(name));
     if (consumer == 0) {
-      group.createConsumer(bytes, 0, bytes.length, 5);
+      group.createConsumer(ByteBuffer.wrap(bytes), 0, bytes.length, 5);
       consumers.put(name, new Id(0, 0));
       return;
     }
@@ -329,7 +336,7 @@ class StreamModelTest extends ModelTest {
     int rank = 0;
     for (String name : groups.keySet()) {
       ConsumerGroup group = stream.groupAt(rank++);
-      assertThat(Bytes.string(group.nameBytes(), group.nameOffset(), group.nameLength()))
+      assertThat(Buffers.string(group.nameBytes(), group.nameOffset(), group.nameLength()))
           .isEqualTo(name);
       checkGroup(group, groups.get(name), pending.get(name));
     }
@@ -357,14 +364,14 @@ class StreamModelTest extends ModelTest {
     List<String> found = new ArrayList<>();
     assertThat(cursor.openFields()).isEqualTo(words.size() / 2);
     while (cursor.nextField()) {
-      found.add(Bytes.string(cursor.bytes(), cursor.fieldOffset(), cursor.fieldLength()));
-      found.add(Bytes.string(cursor.bytes(), cursor.valueOffset(), cursor.valueLength()));
+      found.add(Buffers.string(cursor.bytes(), cursor.fieldOffset(), cursor.fieldLength()));
+      found.add(Buffers.string(cursor.bytes(), cursor.valueOffset(), cursor.valueLength()));
     }
     assertThat(found).isEqualTo(words);
   }
 
   private static String nameOf(ConsumerGroup group, int consumer) {
-    return Bytes.string(
+    return Buffers.string(
         group.consumerNameBytes(consumer),
         group.consumerNameOffset(consumer),
         group.consumerNameLength(consumer));

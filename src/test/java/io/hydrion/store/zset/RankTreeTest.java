@@ -11,6 +11,7 @@ import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -63,11 +64,11 @@ class RankTreeTest {
   }
 
   private int block(Item item) {
-    byte[] member = Bytes.of(item.member);
-    int n = (int) ScoredMember.bytes(item.score, member.length);
+    ByteBuffer member = ByteBuffer.wrap(Bytes.of(item.member));
+    int n = (int) ScoredMember.bytes(item.score, member.capacity());
     int address = parts.allocate(n);
     ScoredMember.put(
-        parts.chunk(address), parts.offset(address), item.score, member, 0, member.length);
+        parts.chunk(address), parts.offset(address), item.score, member, 0, member.capacity());
     return address;
   }
 
@@ -225,16 +226,17 @@ class RankTreeTest {
           .isEqualTo(model.headSet(new Item("\u00ff", bound), true).size());
     }
     if (items.getFirst().score == items.getLast().score) {
-      byte[] text = Bytes.of(items.get(random.nextInt(items.size())).member);
-      int rank = model.headSet(new Item(Bytes.string(text), items.getFirst().score), false).size();
-      assertThat(tree.countBelow(text, 0, text.length, false)).isEqualTo(rank);
-      assertThat(tree.countBelow(text, 0, text.length, true)).isEqualTo(rank + 1);
+      ByteBuffer text = ByteBuffer.wrap(Bytes.of(items.get(random.nextInt(items.size())).member));
+      int rank =
+          model.headSet(new Item(Bytes.string(text.array()), items.getFirst().score), false).size();
+      assertThat(tree.countBelow(text, 0, text.capacity(), false)).isEqualTo(rank);
+      assertThat(tree.countBelow(text, 0, text.capacity(), true)).isEqualTo(rank + 1);
     }
   }
 
   /** The number of entries below a node. */
   private int checkNode(int address, int height, boolean isTop) {
-    byte[] a = parts.chunk(address);
+    ByteBuffer a = parts.chunk(address);
     int at = parts.offset(address);
     int count = RankNode.count(a, at);
     assertThat(RankNode.isInner(a, at)).isEqualTo(height > 0);

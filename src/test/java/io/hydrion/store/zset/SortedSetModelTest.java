@@ -2,15 +2,17 @@ package io.hydrion.store.zset;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -41,7 +43,7 @@ class SortedSetModelTest extends ModelTest {
   }
 
   private SortedSetValue set(Entry entry, byte[] ofKey) {
-    findAfterDefragmenting(entry, ofKey);
+    findAfterDefragmenting(entry, ByteBuffer.wrap(ofKey));
     SortedSetValue set = new SortedSetValue(this, partition, entry);
     set.open(partition, entry);
     return set;
@@ -79,14 +81,15 @@ class SortedSetModelTest extends ModelTest {
           byte[] bytes = Bytes.of(member);
           SortedSetValue set = set();
           if (random.nextInt(100) < removals) {
-            assertThat(set.remove(bytes, 0, bytes.length)).isEqualTo(model.remove(member) != null);
+            assertThat(set.remove(ByteBuffer.wrap(bytes), 0, bytes.length))
+                .isEqualTo(model.remove(member) != null);
             deleteIfEmpty(set);
           } else {
             double score = score(kind);
-            assertThat(set.put(bytes, 0, bytes.length, score))
+            assertThat(set.put(ByteBuffer.wrap(bytes), 0, bytes.length, score))
                 .isEqualTo(model.put(member, score) == null);
             assertThat(set.score() + 0.0).isEqualTo(score + 0.0);
-            assertThat(Bytes.string(set.bytes(), set.offset(), set.length())).isEqualTo(member);
+            assertThat(Buffers.string(set.bytes(), set.offset(), set.length())).isEqualTo(member);
           }
         }
         removeSomeRange();
@@ -128,7 +131,7 @@ class SortedSetModelTest extends ModelTest {
 
   private void copyAndMove() {
     byte[] other = Bytes.of("other");
-    set().put(Bytes.of("one"), 0, 3, 1);
+    set().put(ByteBuffer.wrap(Bytes.of("one")), 0, 3, 1);
     model.put("one", 1.0);
     Entry to = new Entry();
     partition.find(to.key(other, 0, other.length, keyspace.seed()));
@@ -164,8 +167,8 @@ class SortedSetModelTest extends ModelTest {
     }
 
     @Override
-    public byte[] bytes() {
-      return Bytes.of(items.get(at).member);
+    public ByteBuffer bytes() {
+      return ByteBuffer.wrap(Bytes.of(items.get(at).member));
     }
 
     @Override
@@ -193,7 +196,7 @@ class SortedSetModelTest extends ModelTest {
     List<Item> items = sorted();
     assertThat(set.size()).isEqualTo(items.size());
     List<Item> all = new ArrayList<>();
-    set.forEach((a, at, n, score) -> all.add(new Item(Bytes.string(a, at, n), score)));
+    set.forEach((a, at, n, score) -> all.add(new Item(Buffers.string(a, at, n), score)));
     assertThat(all).isEqualTo(items);
     Set<Item> scanned = new HashSet<>();
     long cursor = 0;
@@ -203,7 +206,7 @@ class SortedSetModelTest extends ModelTest {
               cursor,
               10,
               (a, at, n, score) ->
-                  assertThat(scanned.add(new Item(Bytes.string(a, at, n), score))).isTrue());
+                  assertThat(scanned.add(new Item(Buffers.string(a, at, n), score))).isTrue());
     } while (cursor != 0);
     assertThat(scanned).isEqualTo(new HashSet<>(items));
     if (items.isEmpty()) {
@@ -211,17 +214,17 @@ class SortedSetModelTest extends ModelTest {
     }
     set.seek(items.size() - 1);
     for (int i = items.size() - 1; i >= 0; i--) {
-      assertThat(Bytes.string(set.bytes(), set.offset(), set.length()))
+      assertThat(Buffers.string(set.bytes(), set.offset(), set.length()))
           .isEqualTo(items.get(i).member);
       assertThat(set.previous()).isEqualTo(i > 0);
     }
     for (int i = 0; i < 50; i++) {
       set.random(random);
-      assertThat(model).containsKey(Bytes.string(set.bytes(), set.offset(), set.length()));
+      assertThat(model).containsKey(Buffers.string(set.bytes(), set.offset(), set.length()));
       int rank = random.nextInt(items.size());
       Item item = items.get(rank);
-      byte[] member = Bytes.of(item.member);
-      assertThat(set.find(member, 0, member.length)).isTrue();
+      ByteBuffer member = ByteBuffer.wrap(Bytes.of(item.member));
+      assertThat(set.find(member, 0, member.capacity())).isTrue();
       assertThat(set.score() + 0.0).isEqualTo(item.score);
       assertThat(set.rank()).isEqualTo(rank);
       set.seek(rank);
@@ -240,11 +243,11 @@ class SortedSetModelTest extends ModelTest {
     boolean[] armed = {false};
     Arena arena =
         new Arena(
-            new SlabAllocator(),
+            new SlabAllocator(null),
             bytes -> {
               if (bytes > 0 && armed[0] && random.nextInt(3) == 0) {
                 armed[0] = false; // a change undoes itself with the blocks that it has freed
-                throw new StoreFullException("test");
+                throw new NoMemoryException("test");
               }
             });
     OverflowBlocks overflow = new OverflowBlocks(partition, entry);
@@ -255,7 +258,7 @@ class SortedSetModelTest extends ModelTest {
       String member = "m" + random.nextInt(6000);
       byte[] bytes = Bytes.of(member);
       double score = score(3);
-      boolean found = members.find(bytes, 0, bytes.length);
+      boolean found = members.find(ByteBuffer.wrap(bytes), 0, bytes.length);
       assertThat(found).isEqualTo(model.containsKey(member));
       armed[0] = true;
       try {
@@ -266,13 +269,13 @@ class SortedSetModelTest extends ModelTest {
           }
         } else {
           if (found) {
-            members.change(bytes, 0, bytes.length, score);
+            members.change(ByteBuffer.wrap(bytes), 0, bytes.length, score);
           } else {
-            members.insert(bytes, 0, bytes.length, score);
+            members.insert(ByteBuffer.wrap(bytes), 0, bytes.length, score);
           }
           model.put(member, score);
         }
-      } catch (StoreFullException full) {
+      } catch (NoMemoryException full) {
         refused++;
       }
       armed[0] = false;
@@ -281,7 +284,8 @@ class SortedSetModelTest extends ModelTest {
         for (ScoredSource source = members.source(); source.next(); ) {
           all.add(
               new Item(
-                  Bytes.string(source.bytes(), source.offset(), source.length()), source.score()));
+                  Buffers.string(source.bytes(), source.offset(), source.length()),
+                  source.score()));
         }
         assertThat(all).isEqualTo(sorted());
         assertThat(members.size()).isEqualTo(all.size());

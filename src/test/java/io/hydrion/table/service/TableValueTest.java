@@ -5,13 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.table.format.LegacyTables;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.Integration;
-import io.hydrion.util.Bytes;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -19,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tables in files, on replicas, and in the memory budget. */
@@ -139,58 +133,6 @@ class TableValueTest {
       assertThat((Long) run(server, "DBSIZE")).isBetween(4L, 8L);
       change(server, "FLUSHALL");
       awaitInfo(server, "used_memory_dataset:0");
-    }
-  }
-
-  @ParameterizedTest
-  @CsvSource({"string-table.rdb, dump.rdb, no", "string-table.aof, appendonly.aof, yes"})
-  void tablesThatWereStoredAsStrings_stillLoad(String resource, String file, String isLogged)
-      throws IOException {
-    try (InputStream old = getClass().getResourceAsStream("/table/" + resource)) {
-      Files.copy(old, directory.resolve(file));
-    }
-    try (Hydrion server = start("appendonly " + isLogged, "save 3600 1")) {
-      assertThat(run(server, "TYPE t")).isEqualTo("table");
-      assertThat(run(server, "PEXPIRETIME t")).isEqualTo(4102444800000L);
-      assertThat(rows(server)).hasToString("[[1, Rome, 7], [3, Bonn, 7], [4, Lima, 8]]");
-      change(server, "TABLE.DELETE t WHERE id=3", "SAVE");
-    }
-    try (Hydrion server = start("appendonly " + isLogged, "save 3600 1")) {
-      assertThat(rows(server)).hasToString("[[1, Rome, 7], [4, Lima, 8]]");
-    }
-  }
-
-  private String oldTable() throws IOException {
-    try (InputStream old = getClass().getResourceAsStream("/table/string-table.aof")) {
-      String log = Bytes.string(old.readAllBytes());
-      return log.substring(log.indexOf("HYL") - 4, log.indexOf("\r\n$7\r\nKEEPTTL"));
-    }
-  }
-
-  @Test
-  void oldTableOnAReplica_isConvertedByTheFirstQueryAfterItsPromotion() throws IOException {
-    try (Hydrion server = start()) {
-      run(server, "SET", "t", oldTable());
-      change(server, "REPLICAOF 127.0.0.1 1");
-      Object rows = rows(server);
-      assertThat(run(server, "TYPE t")).isEqualTo("string");
-
-      change(server, "REPLICAOF NO ONE");
-
-      assertThat(rows(server)).isEqualTo(rows);
-      assertThat(run(server, "TYPE t")).isEqualTo("table");
-    }
-  }
-
-  @Test
-  void stringWithTheBytesOfAnOldTable_staysAString() throws IOException {
-    String table = oldTable();
-    assertThat(LegacyTables.read(Bytes.of(table), 0, table.length())).isNotNull();
-    try (Hydrion server = start("appendonly yes")) {
-      run(server, "SET", "s", table);
-    }
-    try (Hydrion server = start("appendonly yes")) {
-      assertThat(run(server, "GET s")).isEqualTo(table);
     }
   }
 }

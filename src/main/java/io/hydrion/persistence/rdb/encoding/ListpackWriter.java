@@ -1,6 +1,8 @@
 package io.hydrion.persistence.rdb.encoding;
 
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
 /** Writes a {@link Listpack}, element by element. */
@@ -66,16 +68,16 @@ public final class ListpackWriter {
     end((int) (out.position() - from));
   }
 
-  public void text(byte[] a, int off, int len) {
-    if (len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, len)) {
-      number(Bytes.parseLong(a, off, len));
+  public void text(ByteBuffer a, int off, int len) {
+    if (len <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, len)) {
+      number(Buffers.parseLong(a, off, len));
     } else {
       string(a, off, len);
     }
   }
 
   /** As {@link #text}, but a number stays a string, which a reader can use in place. */
-  public void string(byte[] a, int off, int len) {
+  public void string(ByteBuffer a, int off, int len) {
     long from = out.position();
     if (len < 1 << 6) {
       out.u8(0x80 | len);

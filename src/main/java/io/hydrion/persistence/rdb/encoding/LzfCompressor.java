@@ -1,7 +1,9 @@
 package io.hydrion.persistence.rdb.encoding;
 
 import io.hydrion.memory.BufferPool;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /** Compresses strings into the {@link Lzf} format, reusing one table. For one thread. */
@@ -39,7 +41,7 @@ final class LzfCompressor {
    * @return the length of the result in {@link #output}; 0 when it would not be shorter, or when
    *     there is no memory for it
    */
-  int compress(byte[] in, int off, int len) {
+  int compress(ByteBuffer in, int off, int len) {
     if (!prepare(len)) {
       return 0;
     }
@@ -64,7 +66,7 @@ final class LzfCompressor {
         return 0;
       }
       if (n < 3) {
-        out[o++] = in[i++];
+        out[o++] = Buffers.get(in, i++);
         if (++literals == LITERALS_MAX) {
           out[o - literals - 1] = LITERALS_MAX - 1;
           literals = 0;
@@ -121,14 +123,17 @@ final class LzfCompressor {
     return o;
   }
 
-  private static int hash(byte[] in, int at) {
-    int three = (in[at] & 0xff) << 16 | (in[at + 1] & 0xff) << 8 | in[at + 2] & 0xff;
+  private static int hash(ByteBuffer in, int at) {
+    int three =
+        (Buffers.get(in, at) & 0xff) << 16
+            | (Buffers.get(in, at + 1) & 0xff) << 8
+            | Buffers.get(in, at + 2) & 0xff;
     return three * 0x9e3779b1 >>> 32 - HASH_BITS;
   }
 
-  private static int matching(byte[] in, int from, int at, int most) {
+  private static int matching(ByteBuffer in, int from, int at, int most) {
     int n = 0;
-    while (n < most && in[from + n] == in[at + n]) {
+    while (n < most && Buffers.get(in, from + n) == Buffers.get(in, at + n)) {
       n++;
     }
     return n;

@@ -2,8 +2,8 @@ package io.hydrion.persistence.rdb.encoding;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.memory.BufferPool;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -192,9 +192,9 @@ public final class RdbInput {
     while (wanted > 4L * a.length) {
       wanted = (wanted + 3) / 4;
     }
-    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
     if (larger == null) {
-      throw new StoreFullException("no room on the heap for a string of over " + a.length);
+      throw new NoMemoryException("no room on the heap for a string of over " + a.length);
     }
     byte[] source = a;
     a = larger;
@@ -448,10 +448,10 @@ public final class RdbInput {
     }
     byte[] out = s.room((int) expanded);
     if (out == null) {
-      out = BufferPool.tryAllocate((int) expanded);
+      out = Heap.tryBytes((int) expanded);
     }
     if (out == null) {
-      throw new StoreFullException(expanded);
+      throw NoMemoryException.forWork(expanded);
     }
     if (n > PIECE && holds == 0) { // a held string would keep all pieces in the window
       expandInPieces(n, ByteBuffer.wrap(out, 0, (int) expanded).slice());

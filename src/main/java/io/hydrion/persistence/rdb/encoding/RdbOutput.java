@@ -1,8 +1,11 @@
 package io.hydrion.persistence.rdb.encoding;
 
 import io.hydrion.memory.BufferPool;
-import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,7 +105,7 @@ public final class RdbOutput {
     long wanted = Math.max(needed, Math.min(2L * a.length, (long) a.length + (64 << 20)));
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : tryTake((int) wanted);
     if (larger == null) {
-      throw StoreFullException.beforeChanges(wanted);
+      throw NoMemoryException.forWork(wanted);
     }
     System.arraycopy(a, 0, larger, 0, from);
     a = larger;
@@ -114,7 +117,7 @@ public final class RdbOutput {
       return idle;
     }
     // A snapshot cannot do without a short one.
-    return length <= KEPT_MAX ? new byte[length] : BufferPool.tryAllocate(length);
+    return length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length);
   }
 
   /** Ends the use, so that a large array can be reused. */
@@ -148,16 +151,20 @@ public final class RdbOutput {
   }
 
   public void bytes(byte[] from, int off, int len) {
+    bytes(ByteBuffer.wrap(from), off, len);
+  }
+
+  public void bytes(ByteBuffer from, int off, int len) {
     int done = 0;
     if (drain != null) {
       for (int room; (room = a.length - length) < len - done; done += room) {
-        System.arraycopy(from, off + done, a, length, room);
+        from.get(off + done, a, length, room);
         length = a.length;
         drain();
       }
     }
     int at = extend(len - done);
-    System.arraycopy(from, off + done, a, at, len - done);
+    from.get(off + done, a, at, len - done);
   }
 
   /** An unsigned length. */
@@ -178,8 +185,13 @@ public final class RdbOutput {
 
   /** A string: as a number if it is one, otherwise compressed if that helps. */
   public void string(byte[] from, int off, int len) {
-    if (len <= INTEGER_TEXT_MAX && Bytes.isLong(from, off, len)) {
-      long n = Bytes.parseLong(from, off, len);
+    string(ByteBuffer.wrap(from), off, len);
+  }
+
+  /** As above. */
+  public void string(ByteBuffer from, int off, int len) {
+    if (len <= INTEGER_TEXT_MAX && Buffers.isLong(from, off, len)) {
+      long n = Buffers.parseLong(from, off, len);
       if (n == (int) n) {
         integer((int) n);
         return;
@@ -205,7 +217,7 @@ public final class RdbOutput {
     }
   }
 
-  private boolean compressed(byte[] from, int off, int len) {
+  private boolean compressed(ByteBuffer from, int off, int len) {
     int n = compressor.compress(from, off, len);
     if (n > 0) {
       u8(0xc3);

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.rdb.encoding;
 
-import io.hydrion.store.arena.Copies;
+import io.hydrion.memory.Copies;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 

@@ -31,9 +31,6 @@ final class MessageStream implements LocalConnection.User {
   /** What the objects of an unsent message take. */
   private static final int MESSAGE_BYTES = 320;
 
-  /** While a message is converted, it is in memory up to this many times. */
-  private static final int COPIES = 8;
-
   private static final String DATA = "data: ";
 
   private final RoutingContext context;
@@ -121,7 +118,8 @@ final class MessageStream implements LocalConnection.User {
     for (byte b : messages) {
       lines += b == '\r' || b == '\n' ? 1 : 0;
     }
-    if (!Heap.hasRoomFor(COPIES * (messages.length + DATA.length() * lines))) {
+    // It is parsed, escaped, and written to a buffer that grows.
+    if (!Heap.fits(8 * (messages.length + DATA.length() * lines))) {
       session.session().cutOff();
       connection.closed();
       return;

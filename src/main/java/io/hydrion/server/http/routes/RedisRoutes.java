@@ -75,7 +75,7 @@ public final class RedisRoutes implements Routes {
         command,
         replies -> {
           OutputBuffer out =
-              exchange.responseBuffer(
+              new OutputBuffer(
                   format == Format.RESP ? 0 : jsonBytes(replies, format == Format.BASE64));
           JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
           if (!writer.hasNext()) {
@@ -128,8 +128,7 @@ public final class RedisRoutes implements Routes {
       exchange.respond(200, "application/octet-stream", replies, 0, replies.length());
       return;
     }
-    OutputBuffer out =
-        exchange.responseBuffer(jsonBytes(replies, format == Format.BASE64) + 16L * count);
+    OutputBuffer out = new OutputBuffer(jsonBytes(replies, format == Format.BASE64) + 16L * count);
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
     out.add('[');
     if (writeAll(writer, out) != count) {
@@ -197,7 +196,7 @@ public final class RedisRoutes implements Routes {
 
   private static void respondToTransaction(
       Exchange exchange, boolean isBase64, @Nullable String refusal, OutputBuffer outcome) {
-    OutputBuffer out = exchange.responseBuffer(jsonBytes(outcome, isBase64));
+    OutputBuffer out = new OutputBuffer(jsonBytes(outcome, isBase64));
     JsonReplyWriter writer = new JsonReplyWriter(outcome, out, isBase64);
     if (refusal != null || writer.isError()) {
       throw new HttpException(400, refusal != null ? refusal : writer.error());

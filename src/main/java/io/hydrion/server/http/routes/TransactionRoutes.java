@@ -148,7 +148,7 @@ public final class TransactionRoutes implements Routes {
 
   private static void respond(
       Exchange exchange, List<Operation> operations, OutputBuffer values, OutputBuffer replies) {
-    OutputBuffer out = exchange.responseBuffer(64L + replies.length() + values.length());
+    OutputBuffer out = new OutputBuffer(64L + replies.length() + values.length());
     JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
     if (writer.isError()) {
       String error = writer.error();

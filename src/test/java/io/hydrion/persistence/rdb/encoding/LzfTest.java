@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +27,7 @@ class LzfTest {
       }
       byte[] padded = new byte[in.length + 7];
       System.arraycopy(in, 0, padded, 7, in.length);
-      int n = compressor.compress(padded, 7, in.length);
+      int n = compressor.compress(ByteBuffer.wrap(padded), 7, in.length);
       if (n == 0) {
         continue;
       }
@@ -40,7 +41,7 @@ class LzfTest {
   @Test
   void repetition_isShort() {
     byte[] in = new byte[10_000];
-    assertThat(new LzfCompressor().compress(in, 0, in.length)).isBetween(1, 200);
+    assertThat(new LzfCompressor().compress(ByteBuffer.wrap(in), 0, in.length)).isBetween(1, 200);
   }
 
   /** Whatever comes in, the end is the exception or exactly as many bytes as were promised. */

@@ -1,0 +1,213 @@
+package io.hydrion.memory;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.nio.ByteBuffer;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cuts slabs of address space into runs of pages, best fit first, like TCMalloc's page heap.
+ * Thread-safe; it holds no lock while the system works.
+ */
+final class PageHeap {
+  /*
+   * A free run is dirty (it has memory) or clean (it has none), as in jemalloc, and is coalesced with
+   * neighbors of the same kind. Dirty runs are reused first. Those that stay unused are purged,
+   * wherever they lie: a hole costs only address space, so no run ever has to move.
+   */
+  private static final int SLAB_BYTES = 1 << 30;
+
+  /**
+   * Dirty pages are purged when they have not been needed for this many calls of {@link #decay}.
+   */
+  private static final int DECAY_TICKS = 15;
+
+  /** A range of a slab. Its neighbors and its place are guarded by the heap's lock. */
+  static final class Run implements Comparable<Run> {
+    final ByteBuffer slab;
+    private final int slabNumber;
+    int offset;
+    int length;
+    private @Nullable Run previous;
+    private @Nullable Run next;
+
+    /** The set that it is in; null while it is in use. */
+    private @Nullable NavigableSet<Run> freeIn;
+
+    private Run(ByteBuffer slab, int slabNumber, int offset, int length) {
+      this.slab = slab;
+      this.slabNumber = slabNumber;
+      this.offset = offset;
+      this.length = length;
+    }
+
+    @Override
+    public int compareTo(Run other) {
+      return length != other.length
+          ? Integer.compare(length, other.length)
+          : Long.compare(
+              (long) slabNumber << 32 | offset, (long) other.slabNumber << 32 | other.offset);
+    }
+  }
+
+  private final VirtualMemory system;
+
+  @GuardedBy("this")
+  private final NavigableSet<Run> dirty = new TreeSet<>();
+
+  @GuardedBy("this")
+  private final NavigableSet<Run> clean = new TreeSet<>();
+
+  @GuardedBy("this")
+  private final Run probe = new Run(ByteBuffer.allocate(0), -1, 0, 0);
+
+  @GuardedBy("this")
+  private int slabs;
+
+  @GuardedBy("this")
+  private int ticks;
+
+  /** The fewest dirty bytes since the last purge by {@link #decay}. */
+  @GuardedBy("this")
+  private long idleBytes;
+
+  private volatile long dirtyBytes;
+
+  PageHeap(VirtualMemory system) {
+    this.system = system;
+  }
+
+  /** Bytes of the free pages that have not been given back. */
+  long dirtyBytes() {
+    return dirtyBytes;
+  }
+
+  /** A run of pages that have memory already; null when there is none of this length. */
+  synchronized @Nullable Run takeDirty(int length) {
+    Run found = bestFit(dirty, length);
+    return found == null ? null : cut(found, length);
+  }
+
+  /** A run of fresh pages; null when the system has no more address space. */
+  synchronized @Nullable Run takeClean(int length) {
+    Run found = bestFit(clean, length);
+    if (found == null) {
+      ByteBuffer slab = system.reserve(Math.max(length, SLAB_BYTES));
+      if (slab == null) {
+        return null;
+      }
+      found = new Run(slab, slabs++, 0, slab.capacity());
+      add(found, clean);
+    }
+    return cut(found, length);
+  }
+
+  synchronized void free(Run run) {
+    add(run, dirty);
+  }
+
+  /** Adds a dirty run, so that nobody has to wait for its pages to be faulted in. */
+  void prefault(int length) {
+    Run run = takeClean(length);
+    if (run != null) {
+      for (int at = 0; at < length; at += VirtualMemory.PAGE) {
+        run.slab.put(run.offset + at, (byte) 0);
+      }
+      free(run);
+    }
+  }
+
+  /** Purges the pages that have been idle for a while; to be called ten times a second. */
+  void decay() {
+    long kept;
+    synchronized (this) {
+      if (++ticks % DECAY_TICKS != 0) {
+        return;
+      }
+      kept = dirtyBytes - idleBytes;
+    }
+    purge(kept);
+    synchronized (this) {
+      idleBytes = dirtyBytes;
+    }
+  }
+
+  /** Gives dirty pages back until at most this many bytes are left; short runs are least useful. */
+  void purge(long keptBytes) {
+    for (Run run; (run = takeExcess(keptBytes)) != null; ) {
+      system.discard(run.slab, run.offset, run.length);
+      synchronized (this) {
+        add(run, clean);
+      }
+    }
+  }
+
+  private synchronized @Nullable Run takeExcess(long keptBytes) {
+    long excess =
+        dirtyBytes - Math.max(0, keptBytes) + VirtualMemory.PAGE - 1 & -VirtualMemory.PAGE;
+    return excess <= 0 ? null : cut(dirty.first(), (int) Math.min(dirty.first().length, excess));
+  }
+
+  @GuardedBy("this")
+  private @Nullable Run bestFit(NavigableSet<Run> runs, int length) {
+    probe.length = length;
+    return runs.ceiling(probe);
+  }
+
+  /** Takes the start of a free run into use. */
+  @GuardedBy("this")
+  private Run cut(Run run, int length) {
+    NavigableSet<Run> runs = run.freeIn == dirty ? dirty : clean;
+    remove(run, runs);
+    if (run.length > length) {
+      Run rest = new Run(run.slab, run.slabNumber, run.offset + length, run.length - length);
+      link(rest, run.next);
+      link(run, rest);
+      run.length = length;
+      add(rest, runs);
+    }
+    idleBytes = Math.min(idleBytes, dirtyBytes);
+    return run;
+  }
+
+  @GuardedBy("this")
+  private void add(Run run, NavigableSet<Run> runs) {
+    Run merged = run;
+    if (run.next instanceof Run next && next.freeIn == runs) {
+      remove(next, runs);
+      run.length += next.length;
+      link(run, next.next);
+    }
+    if (run.previous instanceof Run previous && previous.freeIn == runs) {
+      remove(previous, runs);
+      previous.length += run.length;
+      link(previous, run.next);
+      merged = previous;
+    }
+    merged.freeIn = runs;
+    runs.add(merged);
+    count(runs, merged.length);
+  }
+
+  @GuardedBy("this")
+  private void remove(Run run, NavigableSet<Run> runs) {
+    runs.remove(run);
+    run.freeIn = null;
+    count(runs, -run.length);
+  }
+
+  @GuardedBy("this")
+  private void count(NavigableSet<Run> runs, long bytes) {
+    if (runs == dirty) {
+      dirtyBytes += bytes;
+    }
+  }
+
+  private static void link(Run left, @Nullable Run right) {
+    left.next = right;
+    if (right != null) {
+      right.previous = left;
+    }
+  }
+}

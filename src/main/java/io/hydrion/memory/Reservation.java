@@ -1,0 +1,59 @@
+package io.hydrion.memory;
+
+import io.hydrion.memory.MemoryBudget.Part;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A share of {@link WorkMemory}, in bytes. Its holder grows it before it allocates, and releases it
+ * when that memory is no longer used. It may be used again afterwards. Thread-safe.
+ */
+public final class Reservation implements AutoCloseable {
+  private final WorkMemory memory;
+  private final Part part;
+  private final AtomicLong bytes = new AtomicLong();
+
+  Reservation(WorkMemory memory, Part part) {
+    this.memory = memory;
+    this.part = part;
+  }
+
+  public long bytes() {
+    return bytes.get();
+  }
+
+  /** Reserves this many more bytes; false, and nothing has changed, when they are not free. */
+  public boolean tryGrow(long more) {
+    add(more);
+    boolean fits = more <= 0 || !memory.isOverdrawn();
+    if (!fits) {
+      add(-more);
+    }
+    return fits;
+  }
+
+  /**
+   * As {@link #tryGrow}.
+   *
+   * @throws NoMemoryException when they are not free
+   */
+  public void grow(long more) {
+    if (!tryGrow(more)) {
+      throw NoMemoryException.forWork(more);
+    }
+  }
+
+  /** Counts more bytes, free or not, or fewer: for work that cannot be refused any more. */
+  public void add(long delta) {
+    bytes.addAndGet(delta);
+    memory.add(part, delta);
+  }
+
+  /** Releases all of it. */
+  @Override
+  public void close() {
+    if (bytes.get() != 0) {
+      memory.add(part, -bytes.getAndSet(0));
+      memory.admitWaiting();
+    }
+  }
+}

@@ -1,0 +1,237 @@
+package io.hydrion.memory;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.time.Clock;
+import java.util.Comparator;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory for everything under way: work-memory, and what the data leaves of its own limit. A
+ * running command takes a {@link Reservation}, or fails. A large request waits for its {@link
+ * Admission} before it is read. No key is evicted for either. Sizes are in bytes. Thread-safe.
+ */
+public final class WorkMemory {
+  /*
+   * Requests are admitted in the order of their arrival. One may ask again while it holds memory,
+   * for its next argument or command, and so several could wait for each other. They do not: all but
+   * the oldest stop when requests hold a quarter of the memory, or all work holds half. That leaves
+   * the rest to the oldest, and to the copies, replies and log records of those that run. Whatever
+   * else keeps the oldest waiting ends in a timeout.
+   */
+
+  /** Smaller requests never wait, and smaller needs of a command are not reserved. */
+  public static final int LARGE_BYTES = 64 * 1024;
+
+  /** Requests are refused when none has been admitted for so long. */
+  public static final long WAIT_MILLIS_MAX = 15_000;
+
+  /** This fraction (one nth) of work-memory is kept for small commands. */
+  private static final int SMALL_SHARE = 8;
+
+  /** What has become of a request for memory. */
+  public enum Decision {
+    ADMITTED,
+    WAITING,
+    REFUSED
+  }
+
+  private final MemoryBudget budget;
+  private final Clock clock;
+  private final AtomicLong reserved = new AtomicLong();
+  private final AtomicLongArray reservedBy = new AtomicLongArray(Part.values().length);
+
+  /** The requests that have asked and not ended, the oldest first. */
+  @GuardedBy("this")
+  private final NavigableSet<Admission> requests =
+      new TreeSet<>(Comparator.comparingLong(each -> each.ticket));
+
+  /** Those among them that wait. */
+  @GuardedBy("this")
+  private final NavigableSet<Admission> waiters = new TreeSet<>(requests.comparator());
+
+  @GuardedBy("this")
+  private long tickets;
+
+  /** What those requests have been granted. */
+  @GuardedBy("this")
+  private long admittedBytes;
+
+  /** When the queue has last moved, by the monotonic clock. */
+  @GuardedBy("this")
+  private long movedAtMillis;
+
+  private volatile int waiting;
+
+  WorkMemory(MemoryBudget budget, Clock clock) {
+    this.budget = budget;
+    this.clock = clock;
+  }
+
+  /** An empty reservation, which is reported as this part. */
+  public Reservation reservation(Part part) {
+    return new Reservation(this, part);
+  }
+
+  /** The setting work-memory, or its default. */
+  public long limit() {
+    return budget.workLimit();
+  }
+
+  /** The most that large work could have together: with what it may borrow from the data. */
+  public long max() {
+    return Math.max(limit() / 4, limit() + budget.unusedByData()) - limit() / SMALL_SHARE;
+  }
+
+  /** What all work holds. */
+  public long used() {
+    return reserved.get() + budget.reportedWork();
+  }
+
+  /** How much more can be reserved now; negative when more than that is in use. */
+  public long available() {
+    return max() - used();
+  }
+
+  /** Whether {@link #available} is negative, which is mostly known without asking the data. */
+  boolean isOverdrawn() {
+    return used() > limit() / SMALL_SHARE && available() < 0;
+  }
+
+  /** By how much work exceeds even the share of small commands; not positive unless it does. */
+  public long excess() {
+    return used() <= limit() / 4 ? 0 : -available() - limit() / SMALL_SHARE;
+  }
+
+  /** What is reserved, of all parts. */
+  public long reservedBytes() {
+    return reserved.get();
+  }
+
+  long reservedBytes(Part part) {
+    return reservedBy.get(part.ordinal());
+  }
+
+  void add(Part part, long delta) {
+    reserved.addAndGet(delta);
+    reservedBy.addAndGet(part.ordinal(), delta);
+  }
+
+  /** How many requests wait. */
+  public int waiting() {
+    return waiting;
+  }
+
+  /**
+   * Admits the requests that fit now, and refuses those that have waited for too long. To be called
+   * often, and when much has been released.
+   */
+  public void admitWaiting() {
+    for (Runnable decided; waiting > 0 && (decided = decideFirst()) != null; ) {
+      decided.run();
+    }
+  }
+
+  private synchronized @Nullable Runnable decideFirst() {
+    Admission first = waiters.isEmpty() ? null : waiters.first();
+    boolean isAdmitted = first != null && tryAdmit(first);
+    boolean isOverdue = clock.monotonicMillis() - movedAtMillis >= WAIT_MILLIS_MAX;
+    if (first == null || !(isAdmitted || isOverdue || first.wantedBytes > max())) {
+      return null;
+    }
+    waiters.remove(first);
+    waiting = waiters.size();
+    return () -> first.listener.accept(isAdmitted ? Decision.ADMITTED : Decision.REFUSED);
+  }
+
+  @GuardedBy("this")
+  private boolean tryAdmit(Admission request) {
+    long most = max();
+    long wanted = request.wantedBytes;
+    // A command that waits for a thread or the disk is an older request, too.
+    boolean isOldest = request == requests.first() && reservedBytes(Part.WAITING) < wanted / 4;
+    boolean fits =
+        used() + wanted <= (isOldest ? most : most / 2)
+            && (request == requests.first() || admittedBytes + wanted <= most / 4);
+    if (fits) {
+      admittedBytes += wanted;
+      request.heldBytes += wanted;
+      request.granted.add(request.wantedBytes);
+      movedAtMillis = clock.monotonicMillis();
+    }
+    return fits;
+  }
+
+  /**
+   * A place in the queue, for the requests of one sender.
+   *
+   * @param listener gets the decision after a wait, on any thread; it must not block
+   */
+  public Admission admission(Part part, Consumer<Decision> listener) {
+    return new Admission(reservation(part), listener);
+  }
+
+  /** Backpressure for a sender of large requests. For one thread at a time. */
+  public final class Admission {
+    private final Reservation granted;
+    private final Consumer<Decision> listener;
+
+    /** The age of the current request; 0 when there is none. */
+    private long ticket;
+
+    private long wantedBytes;
+    private long heldBytes;
+
+    private Admission(Reservation granted, Consumer<Decision> listener) {
+      this.granted = granted;
+      this.listener = listener;
+    }
+
+    /** What has been admitted. A sender that reports its memory otherwise closes it afterwards. */
+    public Reservation granted() {
+      return granted;
+    }
+
+    /** Asks for more memory for the current request, which keeps its age until it ends. */
+    public Decision request(long bytes) {
+      synchronized (WorkMemory.this) {
+        if (ticket == 0) {
+          ticket = ++tickets;
+          requests.add(this);
+        }
+        wantedBytes = bytes;
+        if ((waiters.isEmpty() || ticket < waiters.first().ticket) && tryAdmit(this)) {
+          return Decision.ADMITTED;
+        } else if (bytes > max()) {
+          return Decision.REFUSED;
+        } else if (waiters.isEmpty()) {
+          movedAtMillis = clock.monotonicMillis();
+        }
+        waiters.add(this);
+        waiting = waiters.size();
+        return Decision.WAITING;
+      }
+    }
+
+    /** Ends the current request or its wait, if there is one, and releases its memory. */
+    public void end() {
+      if (ticket != 0) {
+        synchronized (WorkMemory.this) {
+          requests.remove(this);
+          waiters.remove(this);
+          waiting = waiters.size();
+          admittedBytes -= heldBytes;
+          heldBytes = 0;
+          ticket = 0;
+        }
+        granted.close();
+        admitWaiting();
+      }
+    }
+  }
+}

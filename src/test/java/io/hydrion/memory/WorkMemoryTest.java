@@ -1,0 +1,146 @@
+package io.hydrion.memory;
+
+import static io.hydrion.memory.WorkMemory.Decision.ADMITTED;
+import static io.hydrion.memory.WorkMemory.Decision.REFUSED;
+import static io.hydrion.memory.WorkMemory.Decision.WAITING;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory.Admission;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestSeed;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class WorkMemoryTest {
+  private static final long MB = 1 << 20;
+
+  private final ManualClock clock = new ManualClock();
+  private final SlabAllocator slabs = new SlabAllocator(null);
+  private final MemoryBudget budget = new MemoryBudget(slabs, clock, 1000 * MB);
+  private final WorkMemory work = budget.work();
+  private final List<String> decisions = new ArrayList<>();
+  private long keys = 500 * MB;
+
+  /** A full cache, beside which large work may have 70 MB. */
+  @BeforeEach
+  void fill() {
+    budget.register(Part.KEYS, () -> keys);
+    budget.setLimits(keys, 80 * MB);
+  }
+
+  private Admission sender(String name) {
+    return work.admission(Part.CLIENTS, decision -> decisions.add(name + " " + decision));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"32, 0", "334, 0", "1793, 0", "1793, 500", "1793, 100000"})
+  void dataAndWork_fitIntoTheMachine(long totalMb, long workMb) {
+    MemoryBudget of = new MemoryBudget(slabs, clock, totalMb * MB);
+    of.setLimits(Long.MAX_VALUE, workMb * MB);
+    assertThat(of.limit()).isPositive();
+    assertThat(of.limit() + of.work().limit()).isLessThan(totalMb * MB);
+  }
+
+  @Test
+  void objects_leaveRoomForTheCollector() {
+    budget.setLimits(0, 0);
+    long before = budget.limit();
+    slabs.addObjectBytes(100 * MB);
+    assertThat(budget.limit()).isBetween(before - 36 * MB, before - 34 * MB);
+  }
+
+  @Test
+  void reservation_failsWithoutAChange_andLeavesTheShareOfSmallCommands() {
+    try (Reservation query = work.reservation(Part.QUERIES)) {
+      query.grow(70 * MB);
+      assertThatThrownBy(() -> query.grow(1)).hasMessageContaining("work-memory");
+      assertThat(budget.bytes(Part.QUERIES)).isEqualTo(70 * MB);
+      assertThat(work.excess()).isEqualTo(-10 * MB);
+    }
+    assertThat(work.used()).isZero();
+  }
+
+  @Test
+  void work_borrowsWhatTheDataDoesNotUse_untilThatGrows() {
+    keys = 100 * MB;
+    Reservation query = work.reservation(Part.QUERIES);
+    assertThat(query.tryGrow(470 * MB)).isTrue();
+    keys = 150 * MB;
+    assertThat(query.tryGrow(1)).isFalse();
+    assertThat(work.excess()).isEqualTo(40 * MB);
+  }
+
+  @Test
+  void requests_areAdmittedInTheOrderOfTheirArrival() {
+    Admission first = sender("first");
+    Admission large = sender("large");
+    assertThat(first.request(30 * MB)).isEqualTo(ADMITTED);
+    assertThat(large.request(60 * MB)).isEqualTo(WAITING);
+    assertThat(sender("small").request(MB)).isEqualTo(WAITING);
+    first.end();
+    assertThat(decisions).containsExactly("large ADMITTED");
+    large.end();
+    assertThat(decisions).containsExactly("large ADMITTED", "small ADMITTED");
+    assertThat(work.waiting()).isZero();
+  }
+
+  @Test
+  void requestThatCanNeverFit_isRefusedAtOnce() {
+    assertThat(sender("huge").request(70 * MB + 1)).isEqualTo(REFUSED);
+    assertThat(work.used()).isZero();
+  }
+
+  @Test
+  void queueThatDoesNotMove_isRefusedAfterATimeout() {
+    work.reservation(Part.QUERIES).grow(60 * MB);
+    assertThat(sender("a").request(20 * MB)).isEqualTo(WAITING);
+    clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX - 1);
+    work.admitWaiting();
+    assertThat(decisions).isEmpty();
+    clock.advanceMillis(1);
+    work.admitWaiting();
+    assertThat(decisions).containsExactly("a REFUSED");
+  }
+
+  @Test
+  void requestsThatAskAgainWhileTheyHoldMemory_allFinish() {
+    Random random = new Random(TestSeed.get());
+    Deque<Integer> runnable = new ArrayDeque<>();
+    Admission[] senders = new Admission[100];
+    int[] partsLeft = new int[senders.length];
+    for (int i = 0; i < senders.length; i++) {
+      int sender = i;
+      senders[i] =
+          work.admission(
+              Part.CLIENTS,
+              decision -> {
+                assertThat(decision).isEqualTo(ADMITTED);
+                runnable.add(sender);
+              });
+      partsLeft[i] = 1 + random.nextInt(10);
+      runnable.add(i);
+    }
+    int finished = 0;
+    while (!runnable.isEmpty()) {
+      int i = random.nextBoolean() ? runnable.removeFirst() : runnable.removeLast();
+      if (partsLeft[i]-- == 0) {
+        senders[i].end();
+        finished++;
+      } else if (senders[i].request(5 * MB) == ADMITTED) {
+        runnable.add(i);
+      }
+      assertThat(work.available()).isNotNegative();
+    }
+    assertThat(finished).isEqualTo(senders.length);
+    assertThat(work.used()).isZero();
+  }
+}
