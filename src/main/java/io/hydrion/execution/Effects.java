@@ -183,16 +183,29 @@ public final class Effects {
    */
   private boolean reserveFor(Request request) {
     long more = request.respLength() + OPTIONS_BYTES;
+    if (isKept && !isLoadable(more)) {
+      return false;
+    }
     for (int i = 1; i < request.argc(); i++) {
       more -= request.largeArgument(i) == null ? 0 : request.length(i);
     }
-    boolean isAdmitted = !request.isNested() && more <= work.max() / 2;
-    return !isKept || isLost || hasRoom(more) || grow(more, !isAdmitted);
+
+    return !isKept || isLost || hasRoom(more) || grow(more, request.isNested());
   }
 
   /** Reserves room for further effects of about this many bytes; false when there is none. */
   public boolean tryReserve(long more) {
-    return !isKept || isLost || hasRoom(more + OPTIONS_BYTES) || grow(more + OPTIONS_BYTES, true);
+    return !isKept
+        || isLost
+        || hasRoom(more + OPTIONS_BYTES)
+        || (isLoadable(more) && grow(more + OPTIONS_BYTES, true));
+  }
+
+  /**
+   * A restart or a replica needs the record in a buffer that grows, and in the store beside that.
+   */
+  private boolean isLoadable(long more) {
+    return length + more <= Math.max(work.max(), work.limit()) / 3;
   }
 
   /** Drops these and all later effects: the server is closing amid a command. */

@@ -63,6 +63,9 @@ public final class Request implements Arguments {
   /** Requests up to this size may always wait: they take no more than their clients do anyway. */
   private static final int WAITING_FREE = 4096;
 
+  private static final Set<String> COLLECTIONS =
+      Set.of("hash", "list", "set", "sorted-set", "geo", "stream", "array");
+
   private static final int UNKNOWN = -1;
 
   private final Worker worker;
@@ -618,6 +621,19 @@ public final class Request implements Arguments {
     }
     if (byteCount() > UNRESERVED_MAX) { // its keys are copied for watchers, events and the like
       boolean unused = keys((i, flags) -> checkName(length(i)));
+      if (command.has(CommandFlags.DENYOOM) && COLLECTIONS.contains(command.group())) {
+        checkElements();
+      }
+    }
+  }
+
+  /** An element is loaded through a buffer, also when the server has filled up since. */
+  private void checkElements() {
+    long most = worker.context().budget().work().limit() / 2;
+    for (int i = 1; i < argc && !isReplaying(); i++) {
+      if (length(i) > most) {
+        throw NoMemoryException.forWork(length(i));
+      }
     }
   }
 

@@ -28,8 +28,6 @@ public final class Buffers {
       MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle INT =
       MethodHandles.byteBufferViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
-  private static final VarHandle SHORT =
-      MethodHandles.byteBufferViewVarHandle(short[].class, ByteOrder.LITTLE_ENDIAN);
 
   /** Longer ranges are compared by the JDK, which uses vector instructions. */
   private static final int SHORT_MAX = 128;
@@ -64,28 +62,34 @@ public final class Buffers {
   }
 
   public static long getLong(ByteBuffer a, int at) {
-    return isRaw(a)
-        ? PlatformDependent.getLong(address(a, at, Long.BYTES))
-        : (long) LONG.get(a, at);
+    if (isRaw(a)) {
+      return PlatformDependent.getLong(address(a, at, Long.BYTES));
+    }
+    return a.hasArray() ? Bytes.getLong(a.array(), a.arrayOffset() + at) : (long) LONG.get(a, at);
   }
 
   public static void putLong(ByteBuffer a, int at, long value) {
     if (isRaw(a)) {
       PlatformDependent.putLong(address(a, at, Long.BYTES), value);
+    } else if (a.hasArray()) {
+      Bytes.putLong(a.array(), a.arrayOffset() + at, value);
     } else {
       LONG.set(a, at, value);
     }
   }
 
   public static int getInt(ByteBuffer a, int at) {
-    return isRaw(a)
-        ? PlatformDependent.getInt(address(a, at, Integer.BYTES))
-        : (int) INT.get(a, at);
+    if (isRaw(a)) {
+      return PlatformDependent.getInt(address(a, at, Integer.BYTES));
+    }
+    return a.hasArray() ? Bytes.getInt(a.array(), a.arrayOffset() + at) : (int) INT.get(a, at);
   }
 
   public static void putInt(ByteBuffer a, int at, int value) {
     if (isRaw(a)) {
       PlatformDependent.putInt(address(a, at, Integer.BYTES), value);
+    } else if (a.hasArray()) {
+      Bytes.putInt(a.array(), a.arrayOffset() + at, value);
     } else {
       INT.set(a, at, value);
     }
@@ -93,17 +97,16 @@ public final class Buffers {
 
   /** Two bytes as an unsigned number. */
   public static int getShort(ByteBuffer a, int at) {
-    return (isRaw(a)
-            ? PlatformDependent.getShort(address(a, at, Short.BYTES))
-            : (short) SHORT.get(a, at))
-        & 0xffff;
+    return isRaw(a)
+        ? PlatformDependent.getShort(address(a, at, Short.BYTES)) & 0xffff
+        : a.get(at) & 0xff | (a.get(at + 1) & 0xff) << 8;
   }
 
   public static void putShort(ByteBuffer a, int at, int value) {
     if (isRaw(a)) {
       PlatformDependent.putShort(address(a, at, Short.BYTES), (short) value);
     } else {
-      SHORT.set(a, at, (short) value);
+      a.put(at, (byte) value).put(at + 1, (byte) (value >> 8));
     }
   }
 

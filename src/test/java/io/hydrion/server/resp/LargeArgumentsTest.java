@@ -207,6 +207,20 @@ class LargeArgumentsTest {
   }
 
   @Test
+  void whatCouldNotBeLoadedAgain_isRefused() throws IOException {
+    start(true, "maxmemory 24mb", "work-memory 8mb", "appendonly yes");
+    String element = "x".repeat(5 * MB);
+    for (String command :
+        List.of("HSET k f", "RPUSH k", "SADD k", "ZADD k 1", "XADD k * f", "ARSET k 0")) {
+      assertThat(client.call((command + " " + element).split(" ")))
+          .as(command)
+          .isEqualTo(NO_MEMORY);
+    }
+    assertThat(client.call("SET", "k", element.repeat(3))).isEqualTo(NO_MEMORY);
+    assertThat(client.call("SET", "k", element)).isEqualTo(OK);
+  }
+
+  @Test
   void request_waitsForMemory_whileSmallCommandsRun() throws IOException {
     start(true, "maxmemory 4mb", "work-memory 4mb");
     byte[] request = RawSocket.encode("SET", "first", "x".repeat(3 * MB));
