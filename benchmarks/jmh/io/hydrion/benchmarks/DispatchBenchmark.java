@@ -5,10 +5,12 @@ import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.NativeMemory;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.FileDisk;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +60,15 @@ public class DispatchBenchmark {
   public void fill() {
     Settings settings = new Settings(Config.builder().port(0).set("io-threads", "1").build());
     SplittableRandom random = new SplittableRandom(42);
-    engine = new Engine(settings, Commands::all, Map.of(), Clock.system(), random);
+    engine =
+        new Engine(
+            settings,
+            Commands::all,
+            Map.of(),
+            Clock.system(),
+            random,
+            new FileDisk(),
+            NativeMemory.open());
     worker = engine.backend().newWorker();
     session = new Session(1, new Nowhere(), "jmh:0", "jmh:0", true, false, 0);
     session.setAuthenticated(true);

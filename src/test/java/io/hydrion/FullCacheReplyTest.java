@@ -11,15 +11,13 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisDataException;
 
@@ -29,7 +27,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
  */
 class FullCacheReplyTest extends FullCacheFixture {
   private static final int VALUE_MB = 22;
-  private static final String CACHE = "--maxmemory 100% --maxmemory-policy volatile-lru ";
+  private static final String CACHE =
+      "--maxmemory 100% --maxmemory-policy volatile-lru --work-memory 140mb ";
   private static final String STREAM = "XGROUP CREATE a g 0 MKSTREAM; XADD a * f @";
 
   /** A command that returns the large value which has been stored in the key a. */
@@ -85,7 +84,7 @@ class FullCacheReplyTest extends FullCacheFixture {
   }
 
   @Test
-  void popsOfManyElements_getRoomForAll() throws IOException {
+  void popsOfManyElements_getAll() throws IOException {
     startWithHttp();
     for (int i = 0; i < 200; i++) {
       client.rpush(Bytes.of("l"), Bytes.of("x".repeat(100_000)));
@@ -99,83 +98,20 @@ class FullCacheReplyTest extends FullCacheFixture {
   }
 
   @Test
-  void withoutEviction_aRefusedCommandChangesNothing() throws IOException {
+  void beyondWorkMemory_aRefusedCommandChangesNothing() throws IOException {
     startWithHttp();
     for (Case each : TAKING) {
       prepare(each);
-      client.configSet("maxmemory-policy", "noeviction");
+      client.configSet(
+          Map.of("maxmemory", "" + info("maxmemory_effective"), "work-memory", "16mb"));
       Object before = call("DEBUG DIGEST-VALUE a b");
       assertThat(overHttp(each.take)).as(each.take).isLessThan(MB);
       assertThat(call("DEBUG DIGEST-VALUE a b"))
           .as(each.take)
           .usingRecursiveComparison()
           .isEqualTo(before);
-      client.configSet("maxmemory-policy", "volatile-lru");
+      client.configSet("work-memory", "140mb");
     }
-  }
-
-  @Test
-  void manyBlockedGroups_allGetALargeEntry() throws IOException {
-    start(true, CACHE.strip());
-    for (int megabytes : new int[] {1, 8}) {
-      int groups = 96 / megabytes;
-      client.del("a");
-      IntStream.range(0, groups).forEach(i -> call("XGROUP CREATE a " + i + " 0 MKSTREAM"));
-      fill();
-      List<CompletableFuture<Long>> replies =
-          atOnce(groups, i -> overResp("XREADGROUP GROUP " + i + " c BLOCK 0 STREAMS a >"));
-      await().atMost(TIMEOUT).until(() -> info("blocked_clients") == groups);
-
-      run("XADD a * f @", megabytes);
-
-      assertThat(replies).map(reply -> reply.join() / MB).containsOnly((long) megabytes);
-    }
-  }
-
-  @ParameterizedTest
-  @CsvSource(
-      delimiter = '|',
-      textBlock =
-          """
-          ''         | ["LPOP","a"]
-          ''         | ["EVAL","return redis.call('lpop',KEYS[1])",1,"a"]
-          ''         | ["EVAL","while true do return redis.call('lpop',KEYS[1]) end",1,"a"]
-          pipeline   | [["INCR","n"],["LPOP","a"]]
-          multi-exec | [["INCR","n"],["LPOP","a"]]
-          """)
-  void manyHttpClients_allGetTheirElements(String path, String body) throws IOException {
-    startWithHttp();
-    int clients = 40;
-    IntStream.range(0, clients).forEach(i -> run("RPUSH a @", 3));
-    fill();
-    assertThat(overHttp("LINDEX a 0") / MB).isEqualTo(3);
-
-    assertThat(atOnce(clients, i -> post(path, body)))
-        .map(reply -> reply.join() / MB)
-        .containsOnly(3L);
-    assertThat(client.incrBy("n", 0)).isEqualTo(path.isEmpty() ? 0 : clients);
-  }
-
-  @Test
-  void scriptsAndPipelines_getRoomForManyLargeElements() throws IOException {
-    startWithHttp();
-    client.configSet("busy-reply-threshold", "0"); // on a slow machine, making room takes seconds
-    String eval = "[\"EVAL\",\"%s\",1,\"a\"]";
-    assertEachPopsFourteen("", eval.formatted("return redis.call('lpop',KEYS[1],14)"));
-    assertEachPopsFourteen(
-        "",
-        eval.formatted("local t={} for i=1,14 do t[i]=redis.call('lpop',KEYS[1]) end return t"));
-    assertEachPopsFourteen("pipeline", Collections.nCopies(14, "[\"LPOP\",\"a\"]").toString());
-  }
-
-  private void assertEachPopsFourteen(String path, String body) {
-    int clients = 5;
-    IntStream.range(0, 14 * clients).forEach(i -> run("RPUSH a @", 1));
-    fill();
-    assertThat(atOnce(clients, i -> post(path, body)))
-        .as(body)
-        .map(reply -> reply.join() / MB)
-        .containsOnly(14L);
   }
 
   private static List<CompletableFuture<Long>> atOnce(int count, IntFunction<Long> each) {

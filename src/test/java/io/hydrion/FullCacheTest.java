@@ -16,7 +16,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -33,7 +32,6 @@ import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
-import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
@@ -61,19 +59,6 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(write(400 * MB, megabytes * MB)).isZero();
 
     assertThat(info("used_memory")).isGreaterThan(limit / 10 * 9);
-  }
-
-  @Test
-  void valueThatFitsIntoMaxmemoryButNotBesideIt_evicts() throws IOException {
-    start(true, "--maxmemory 160mb --maxmemory-policy allkeys-random");
-    write(200 * MB, 1000);
-    assertThat(write(50 * MB, 50 * MB)).isZero();
-    write(200 * MB, 1000);
-    assertThat(client.setrange("sparse", 70 * MB, "x")).isEqualTo(70 * MB + 1);
-    write(100 * MB, 1000);
-    assertThatThrownBy(() -> client.setrange("hopeless", 400 * MB, "x"))
-        .hasMessageStartingWith("OOM");
-    assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 2);
   }
 
   @Test
@@ -194,19 +179,6 @@ class FullCacheTest extends FullCacheFixture {
         .hasMessageStartingWith("OOM");
     assertThat(client.strlen("a")).isGreaterThan(85L * MB);
     assertThat(client.dbSize()).isGreaterThan(20);
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"COPY a b", "EVAL return(redis.call('copy','a','b')) 0"})
-  void roomForACommand_isNotMadeOfItsOwnKeys(String command) throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl");
-    client.setrange("a", 50L * MB, "x");
-    client.expire("a", 1000); // the first to go
-    for (int i = 0; i < 600; i++) {
-      client.setex(key(i), 2000, value(i, 200_000));
-    }
-    assertThat(run(command, 0)).containsExactly(1L);
-    assertThat(info("evicted_keys")).isPositive();
   }
 
   @Test
@@ -469,22 +441,6 @@ class FullCacheTest extends FullCacheFixture {
   }
 
   @Test
-  void readThatNeedsMemory_evictsForIt() throws IOException {
-    start(true, "--maxmemory 75% --maxmemory-policy volatile-random");
-    for (int i = 0; i < 300; i++) {
-      byte[] element = new byte[100_000];
-      new Random(i).nextBytes(element);
-      client.rpush(key(-1), element);
-    }
-    try (Pipeline pipeline = client.pipelined()) {
-      for (int i = 0; i < 200_000; i++) {
-        pipeline.setex(key(i), 9000, value(i, 1000));
-      }
-    }
-    assertThat(client.dump(key(-1))).hasSizeGreaterThan(30_000_000);
-  }
-
-  @Test
   void slowWriters_thatTogetherExceedTheClientsAllowance_wait() throws Exception {
     start(true, "--maxmemory 100mb --maxmemory-policy allkeys-lru");
     write(110 * MB, 10_000);
@@ -553,37 +509,6 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(client.eval("return #string.rep('x', 5000000)")).isEqualTo(5_000_000L);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"alone", "transaction", "script"})
-  void commandsWithLargeValues_findRoom(String way) throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-ttl " + LOGGED);
-    String commands =
-        """
-        SET s @; SET s @ GET; EXPIRE s 9999; RENAME s t; DUMP t; GETDEL t; MSET t @ u @; DEL t u
-        HSET h f @ g @; HSCAN h 0; HEXPIRE h 9999 FIELDS 1 f; HGETDEL h FIELDS 2 f g
-        RPUSH l @ @; LPOP l 2; SADD a @; SSCAN a 0; SMOVE a b @; SPOP b; PUBLISH c @
-        """;
-    for (String command : commands.strip().split("; |\n", -1)) {
-      fill();
-      String large = command.replace("@", "v".repeat(3 * MB));
-      assertThatCode(
-              () -> {
-                Object reply =
-                    switch (way) {
-                      case "alone" -> call(large);
-                      case "transaction" -> callInTransaction(large);
-                      default -> call("EVAL redis.call(unpack(ARGV)) 0 " + large);
-                    };
-                if (reply instanceof JedisException refusal) {
-                  throw refusal;
-                }
-              })
-          .as(command)
-          .doesNotThrowAnyException();
-      assertThat(info("used_memory_dataset")).as(command).isGreaterThan(MAXMEMORY / 4 * 3);
-    }
-  }
-
   /** Each takes twice its length, and no collection comes between them that would count it. */
   @Test
   void scriptsWithManyStringsOfWholeRegions_doNotOverflowTheHeap() throws IOException {
@@ -635,18 +560,6 @@ class FullCacheTest extends FullCacheFixture {
     fill();
 
     assertThat(client.srem(Bytes.of("a"), members)).isEqualTo(members.length);
-  }
-
-  @Test
-  void repliesThatAreCollectedFirst_evictForThat() throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-lru");
-    for (int i = 0; i < 14; i++) {
-      client.sadd(Bytes.of("a"), value(i, MB));
-    }
-    fill();
-    assertThat(client.sunion(Bytes.of("a"), Bytes.of("a"))).hasSize(14);
-    fill();
-    assertThat(client.sscan("a", "0").getResult()).isNotEmpty();
   }
 
   @Test

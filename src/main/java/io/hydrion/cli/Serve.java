@@ -133,7 +133,7 @@ final class Serve extends Tool {
       return 1;
     } catch (NoMemoryException e) {
       log.error(
-          "The saved data does not fit into a heap of {} bytes, exiting. Its files are unchanged."
+          "The saved data does not fit into a memory of {} bytes, exiting. Its files are unchanged."
               + " Start with more memory; a lower maxmemory applies after loading.",
           Runtime.getRuntime().maxMemory());
       return 1;

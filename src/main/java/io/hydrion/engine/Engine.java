@@ -279,7 +279,6 @@ public final class Engine implements AutoCloseable {
             tls,
             dispatcher,
             clients,
-            reclaimer,
             persistence.durability(),
             replication,
             cron,

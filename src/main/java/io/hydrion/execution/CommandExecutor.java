@@ -405,7 +405,7 @@ public final class CommandExecutor {
     }
   }
 
-  /** Closes the client if the heap has no room for a copy. */
+  /** Closes the client if there is no memory for a copy. */
   private static OwnedBytes takeReply(Request request, RespWriter out) {
     OwnedBytes reply = out.tryDetach();
     if (reply == null) {
@@ -471,7 +471,7 @@ public final class CommandExecutor {
   /**
    * Replays a command of an append log, only for its effects on keys.
    *
-   * @throws NoMemoryException when the heap has no room for them
+   * @throws NoMemoryException when there is no memory for them
    */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();

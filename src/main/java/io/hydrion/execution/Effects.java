@@ -86,7 +86,9 @@ public final class Effects {
   private int length = Journal.HEAD;
   private int partStart = Journal.HEAD;
 
-  /** Whether the record has outgrown the heap. Further effects are then written over each other. */
+  /**
+   * Whether the record has outgrown the memory. Further effects are then written over each other.
+   */
   private boolean isLost;
 
   private int commands;
@@ -283,8 +285,8 @@ public final class Effects {
   }
 
   /**
-   * Called when the heap has run full after a change. A command that has not named what it did
-   * cannot be logged as it was sent, since it would run to its end.
+   * Called when memory has run out after a change. A command that has not named what it did cannot
+   * be logged as it was sent, since it would run to its end.
    */
   void failedHalfWay() {
     if (isKept && !isNamed) {

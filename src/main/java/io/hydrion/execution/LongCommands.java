@@ -103,7 +103,7 @@ public final class LongCommands {
   /**
    * Makes a client wait for a command that has passed the checks; no lock is held.
    *
-   * @return null when the heap has no room for a copy of the command
+   * @return null when there is no memory for a copy of the command
    */
   @Nullable Turn begin(Request request) {
     Turn turn = new Turn(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));

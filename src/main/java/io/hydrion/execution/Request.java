@@ -450,7 +450,7 @@ public final class Request implements Arguments {
   /**
    * An argument as a message for {@link #publish}. It is copied only if it has to wait.
    *
-   * @throws NoMemoryException when the heap has no room for that
+   * @throws NoMemoryException when there is no memory for that
    */
   public ByteBuffer message(int i) {
     if (!worker.isNested()) {
@@ -516,7 +516,7 @@ public final class Request implements Arguments {
   }
 
   /** The arguments of a client's command that are not among its bytes. */
-  private final class Detached {
+  private static final class Detached {
     final RespDecoder decoder;
     private final Map<Integer, byte[]> copies = new HashMap<>();
 
@@ -829,7 +829,7 @@ public final class Request implements Arguments {
    * An argument for the task of {@link #await}, which must not change it. It lies in the copy that
    * a waiting command needs anyway.
    *
-   * @throws NoMemoryException when the heap has no room for that
+   * @throws NoMemoryException when there is no memory for that
    */
   public ByteBuffer retain(int i) {
     QueuedCommand copy = queue();
@@ -1058,7 +1058,7 @@ public final class Request implements Arguments {
   /**
    * A copy that outlives the read, for MULTI to queue.
    *
-   * @throws NoMemoryException when the heap has no room for it
+   * @throws NoMemoryException when there is no memory for it
    */
   QueuedCommand queue() {
     return queue(i -> null);

@@ -82,6 +82,11 @@ public final class MemoryBudget implements AutoCloseable {
 
   private static final long WORK_MIN = 4L << 20;
 
+  /**
+   * An empty server counts as this much, so that {@code maxmemory 1} refuses writes, as in Redis.
+   */
+  private static final long EMPTY_BYTES = 1024;
+
   /** The holes between values may take this much of their size before writers have to help. */
   private static final int FRAGMENTATION_PERCENT = 7;
 
@@ -107,6 +112,11 @@ public final class MemoryBudget implements AutoCloseable {
   // The sums of the parts that are not exact.
   private volatile long sampledData;
   private volatile long sampledWork;
+
+  /**
+   * What work has borrowed and may keep for long, as a cursor does. The data cannot grow into it.
+   */
+  private volatile long lentBytes;
 
   /** While the slabs and objects take less than this, the limit is out of reach. */
   private volatile long safeBytes;
@@ -172,8 +182,9 @@ public final class MemoryBudget implements AutoCloseable {
   private synchronized void sumUp() {
     sampledData = sumSampled(Kind.DATA);
     sampledWork = sumSampled(Kind.WORK);
+    lentBytes = Math.max(0, sampledWork + work.reservedBytes(Part.QUERIES) - workLimit);
     long limit = limit();
-    safeBytes = limit - limit / 16 - sampledData - read(Part.SCRIPTS);
+    safeBytes = limit - limit / 16 - EMPTY_BYTES - sampledData - read(Part.SCRIPTS);
   }
 
   private long sumSampled(Kind kind) {
@@ -216,7 +227,7 @@ public final class MemoryBudget implements AutoCloseable {
   /** What work may borrow; negative when the data takes more than the machine has for it. */
   long unusedByData() {
     long data = data();
-    return Math.min(Math.max(0, wantedLimit() - data), machineLimit() - data);
+    return Math.min(Math.max(0, wantedLimit() - data), machineLimit() + lentBytes - data);
   }
 
   /** The largest part of the data besides the keys, if those parts take half of the limit. */
@@ -251,7 +262,7 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   private long machineLimit() {
-    return capacity - slabs.objectBytes() / 100 * COLLECTOR_PERCENT;
+    return capacity - lentBytes - slabs.objectBytes() / 100 * COLLECTOR_PERCENT;
   }
 
   private static long withCollector(long objectBytes) {
@@ -265,7 +276,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   public boolean isWithinLimit() {
     return slabs.activeBytes() + withCollector(slabs.objectBytes()) < safeBytes
-        || data() <= limit() + restoreMargin();
+        || Math.max(EMPTY_BYTES, data()) <= limit() + restoreMargin();
   }
 
   /**

@@ -23,8 +23,12 @@ public final class Reservation implements AutoCloseable {
 
   /** Reserves this many more bytes; false, and nothing has changed, when they are not free. */
   public boolean tryGrow(long more) {
+    if (more > 0 && !memory.hasFree(more)) {
+      return false;
+    }
     add(more);
-    boolean fits = more <= 0 || !memory.isOverdrawn();
+    boolean fits = more <= 0 || memory.hasFree(0); // others may have had the same idea
+
     if (!fits) {
       add(-more);
     }

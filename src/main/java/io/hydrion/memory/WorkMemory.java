@@ -98,9 +98,9 @@ public final class WorkMemory {
     return max() - used();
   }
 
-  /** Whether {@link #available} is negative, which is mostly known without asking the data. */
-  boolean isOverdrawn() {
-    return used() > limit() / SMALL_SHARE && available() < 0;
+  /** Whether this much is {@link #available}, which is mostly known without asking the data. */
+  boolean hasFree(long bytes) {
+    return bytes <= limit() / SMALL_SHARE - used() || bytes <= available();
   }
 
   /** By how much work exceeds even the share of small commands; not positive unless it does. */

@@ -66,7 +66,7 @@ public final class RespWriter {
    * Returns what a step writes, in an array from the pool.
    *
    * @param bytes about how long that is
-   * @throws ReplyTooLargeException when the heap has no room for it
+   * @throws ReplyTooLargeException when there is no memory for it
    */
   public static OwnedBytes pooled(long bytes, Consumer<RespWriter> step) {
     RespWriter out = pooled(bytes);
@@ -192,7 +192,7 @@ public final class RespWriter {
    * Hands over what has been written, and clears the writer. A long buffer that is nearly full is
    * not copied.
    *
-   * @return null, and nothing has changed, when the heap has no room for the copy
+   * @return null, and nothing has changed, when there is no memory for the copy
    */
   public @Nullable OwnedBytes tryDetach() {
     boolean isCopied = buffer.length <= KEPT_MAX || buffer.length > BufferPool.tightMax(length);
@@ -217,7 +217,7 @@ public final class RespWriter {
   /**
    * A copy of what has been written.
    *
-   * @throws ReplyTooLargeException when the heap has no room for it
+   * @throws ReplyTooLargeException when there is no memory for it
    */
   public byte[] toBytes() {
     byte[] copy = length <= KEPT_MAX ? new byte[length] : Heap.tryBytes(length);
@@ -351,8 +351,12 @@ public final class RespWriter {
   /** As above. A value of hundreds of megabytes passes through a buffer of normal size. */
   public void raw(ByteBuffer bytes, int off, int len) {
     int most = sink == null ? len : DRAIN_AT;
-    for (int done = 0, n; done < len && ensure(n = Math.min(most, len - done)); done += n) {
-      bytes.get(off + done, buffer, length, n);
+    for (int done = 0, n; done < len; done += n) {
+      n = Math.min(most, len - done);
+      if (!ensure(n)) {
+        return;
+      }
+      Buffers.copy(bytes, off + done, buffer, length, n);
       length += n;
     }
   }

@@ -5,7 +5,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.Dispatcher;
-import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.AdmissionControl;
@@ -25,7 +24,6 @@ public record Backend(
     Tls tls,
     Dispatcher dispatcher,
     ClientLifecycle clients,
-    Reclaimer reclaimer,
     AppendLogService durability,
     Replication replication,
     Scheduler timers,

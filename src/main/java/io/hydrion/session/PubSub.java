@@ -353,7 +353,7 @@ public final class PubSub {
       this.message = message;
     }
 
-    /** Null when the heap has no room. The receiver is closed then, so it knows of the loss. */
+    /** Null when there is no memory. The receiver is closed then, so it knows of the loss. */
     @Nullable OwnedBytes bytesOrClose(Session receiver, boolean resp3) {
       try {
         boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;

@@ -117,7 +117,7 @@ public final class Entry {
         : Bytes.copy(keyBytes, keyOffset, keyLength);
   }
 
-  /** As above, for callers that keep many names; null when the heap has no room. */
+  /** As above, for callers that keep many names; null when there is no memory. */
   public byte @Nullable [] tryCopyKey() {
     byte[] copy = Heap.tryBytes(keyLength);
     if (copy != null) {

@@ -65,7 +65,7 @@ public final class NativeMemory {
     /** It is only advice: a kernel without huge pages refuses some, for example. */
     private static void advise(long from, long to, int advice) {
       if (from < to) {
-        long unused = Libc.call(Libc.MADVISE, from, to - from, advice, 0);
+        long _ = Libc.call(Libc.MADVISE, from, to - from, advice, 0);
       }
     }
   }

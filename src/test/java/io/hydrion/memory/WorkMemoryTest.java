@@ -80,6 +80,20 @@ class WorkMemoryTest {
   }
 
   @Test
+  void data_doesNotGrowIntoWhatACursorHasBorrowed() {
+    keys = 0;
+    budget.setLimits(0, 80 * MB);
+    long before = budget.limit();
+    try (Reservation cursor = work.reservation(Part.QUERIES)) {
+      cursor.grow(380 * MB);
+      budget.refresh();
+      assertThat(budget.limit()).isEqualTo(before - 300 * MB);
+    }
+    budget.refresh();
+    assertThat(budget.limit()).isEqualTo(before);
+  }
+
+  @Test
   void requests_areAdmittedInTheOrderOfTheirArrival() {
     Admission first = sender("first");
     Admission large = sender("large");

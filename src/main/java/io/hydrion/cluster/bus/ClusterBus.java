@@ -395,7 +395,7 @@ public final class ClusterBus implements AutoCloseable {
         .writeBytes(body);
   }
 
-  /** The rest of a frame; it has failed if the heap has no room for that. */
+  /** The rest of a frame; it has failed if there is no memory for that. */
   private static CompletableFuture<byte[]> body(ByteBuf frame) {
     try {
       return CompletableFuture.completedFuture(

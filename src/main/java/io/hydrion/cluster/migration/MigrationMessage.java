@@ -109,7 +109,7 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
   /**
    * The message as it is sent.
    *
-   * @throws NoMemoryException when the heap has no room for a long one
+   * @throws NoMemoryException when there is no memory for a long one
    */
   byte[] toBytes() {
     return Copies.make(body.length, () -> ByteBuffer.allocate(HEADER + body.length))

@@ -380,7 +380,7 @@ public final class HashCommands {
         request.db().changesField(i);
         written++;
       }
-    } finally { // the heap may run full half-way
+    } finally { // memory may run out half-way
       request.db().changedFields(entry, hash, written, "hset", null);
     }
     return added;

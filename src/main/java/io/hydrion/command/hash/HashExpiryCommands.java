@@ -210,7 +210,7 @@ public final class HashExpiryCommands {
         deleted += result == DELETED ? 1 : 0;
         out.integer(result);
       }
-    } finally { // the heap may run full half-way
+    } finally { // memory may run out half-way
       String event = deleted > 0 ? "hdel" : "hexpire";
       request.db().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
@@ -340,7 +340,7 @@ public final class HashExpiryCommands {
           out.integer(DONE);
         }
       }
-    } finally { // the heap may run full half-way
+    } finally { // memory may run out half-way
       request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
       if (persisted.count > 0) {
         persisted.name(persisted.effect("HPERSIST", 1));
@@ -426,7 +426,7 @@ public final class HashExpiryCommands {
           updated.add(i);
         }
       }
-    } finally { // the heap may run full half-way
+    } finally { // memory may run out half-way
       String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
       request.db().changedFields(entry, hash, updated.count + deleted, event, null);
       if (updated.count > 0) {
@@ -471,7 +471,7 @@ public final class HashExpiryCommands {
         }
         written++;
       }
-    } finally { // the heap may run full half-way
+    } finally { // memory may run out half-way
       request.db().changedFields(entry, hash, written, "hset", also);
     }
     if (!deletes) {

@@ -24,7 +24,7 @@ final class StringList {
   /**
    * Adds a string.
    *
-   * @throws NoMemoryException when there is no room on the heap
+   * @throws NoMemoryException when there is no memory
    */
   StringList(Request request) {
     this.request = request;

@@ -15,7 +15,7 @@ public final class EventCopies {
   /**
    * A copy of a range, which may reach beyond the source.
    *
-   * @throws AppendException when the heap has no room for it
+   * @throws AppendException when there is no memory for it
    */
   public static byte[] of(byte[] a, int off, int len) {
     byte[] copy = Heap.tryAllocate(len, () -> Arrays.copyOfRange(a, off, off + len));

@@ -291,7 +291,7 @@ public final class Eviction {
   boolean evictNested(Request request, long bytes) {
     Worker outer = request.worker();
     EvictionPolicy policy = policyFor(databaseOf(outer));
-    if (policy == null || !flags.expiresKeys() || outer.effects().isCollecting()) {
+    if (policy == null || !flags.expiresKeys()) {
       return false;
     }
     IntSet sparedHashes = new IntOpenHashSet();

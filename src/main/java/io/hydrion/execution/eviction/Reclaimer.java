@@ -215,7 +215,7 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void assistNested(Request request) {
     long excess = budget.machineExcess();
-    if (excess > 0) {
+    if (excess > 0 && !request.worker().effects().isCollecting()) { // a batch only borrows locks
       boolean unused = eviction.evictNested(request, excess + LARGE_BYTES);
       keepUp(request.worker(), LARGE_BYTES);
     }

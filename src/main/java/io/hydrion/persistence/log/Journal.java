@@ -412,9 +412,9 @@ public final class Journal {
   }
 
   /**
-   * Stands in for a record that had no room on the heap. The append log acknowledges nothing until
-   * it has been rewritten, and no reader can go on from before the gap. The caller holds the locks
-   * of the record's keys.
+   * Stands in for a record that had no memory. The append log acknowledges nothing until it has
+   * been rewritten, and no reader can go on from before the gap. The caller holds the locks of the
+   * record's keys.
    *
    * @return as {@link #append}
    */

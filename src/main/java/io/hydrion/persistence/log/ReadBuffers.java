@@ -22,7 +22,7 @@ public final class ReadBuffers {
    * Copies a full array into a longer one.
    *
    * @param needed how many bytes are known to be needed in all
-   * @throws IOException when the heap has no room
+   * @throws IOException when there is no memory
    */
   public static byte[] grow(byte[] full, long needed) throws IOException {
     if (full.length == RECORD_MAX) {

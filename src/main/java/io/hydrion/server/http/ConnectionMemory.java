@@ -6,7 +6,6 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.PendingLogins;
 import io.hydrion.session.Session;
-import io.hydrion.time.Clock;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -65,7 +64,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   private final ChannelHandlerContext socket;
   private final ClientMemory clients;
-  private final Clock clock;
   private final Session account;
 
   /** What the request of each open HTTP/2 stream takes, by the stream's id. */
@@ -105,7 +103,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       long id,
       boolean isAdmitted) {
     this.socket = socket;
-    clock = backend.context().clock();
     clients = backend.context().clientMemory();
     account =
         new Session(id, new Output(), from.remote(), from.local(), from.isLoopback(), false, 0);

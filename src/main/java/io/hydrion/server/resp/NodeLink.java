@@ -9,8 +9,6 @@ import io.hydrion.acl.Users;
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.DirectReclaim;
-import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;
@@ -61,8 +59,6 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private final String node;
   private final boolean isResp3;
   private final Settings settings;
-  private final DirectReclaim reclaimer;
-  private final Worker worker;
   private final LinkMemory memory;
   private final CompletableFuture<Boolean> accepted = new CompletableFuture<>();
 
@@ -100,14 +96,11 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   /**
    * @param node its address
-   * @param worker that of the connection's event loop
    */
-  NodeLink(Backend backend, Worker worker, String node, boolean isResp3) {
+  NodeLink(Backend backend, String node, boolean isResp3) {
     this.node = node;
     this.isResp3 = isResp3;
-    this.worker = worker;
     settings = backend.settings();
-    reclaimer = backend.reclaimer();
     memory = new LinkMemory(backend.context().clientMemory(), node, this::heldBytes, this::close);
     memory.begin();
   }

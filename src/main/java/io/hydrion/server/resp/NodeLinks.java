@@ -3,7 +3,6 @@ package io.hydrion.server.resp;
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.topology.NodeInfo;
-import io.hydrion.execution.Worker;
 import io.hydrion.server.Backend;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.tls.Tls;
@@ -15,7 +14,6 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -31,7 +29,6 @@ final class NodeLinks implements ForwardingTransport {
   private final EventLoop otherClientsLoop;
 
   private final Backend backend;
-  private final Map<EventLoop, LoopContext> loops;
   private final Transports transport;
   private final Map<Key, LinkPool> pools = new ConcurrentHashMap<>();
 
@@ -53,11 +50,10 @@ final class NodeLinks implements ForwardingTransport {
     }
   }
 
-  NodeLinks(Backend backend, Map<EventLoop, LoopContext> loops, Transports transport) {
+  NodeLinks(Backend backend, EventLoop otherClientsLoop, Transports transport) {
     this.backend = backend;
-    this.loops = loops;
     this.transport = transport;
-    otherClientsLoop = loops.keySet().iterator().next();
+    this.otherClientsLoop = otherClientsLoop;
   }
 
   private EventLoop loop(ClientOutput output) {
@@ -126,8 +122,7 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   private NodeLink connect(Key key) {
-    Worker worker = Objects.requireNonNull(loops.get(key.loop)).worker;
-    NodeLink link = new NodeLink(backend, worker, key.address(), key.isResp3);
+    NodeLink link = new NodeLink(backend, key.address(), key.isResp3);
     open.put(link, key);
     new Bootstrap()
         .group(key.loop)

@@ -227,8 +227,8 @@ final class QueryBuffer {
     if (isWaiting) {
       channel.config().setAutoRead(false);
     } else if (awaitsLargeArgument()) {
+      place.granted().add(-place.granted().bytes()); // it is about to count as the client's
       beginArgument(decision == Decision.ADMITTED);
-      place.granted().close(); // it counts as the client's now
     } else if (decision
         == Decision.REFUSED) { // its commands cannot be told apart from what follows
       LOG.warn("Closing client {}: work-memory has no room for its request", session.address());

@@ -451,6 +451,6 @@ public final class RespServer implements AutoCloseable {
 
   /** Connections to the RESP ports of other nodes, on the same event loops. */
   public ForwardingTransport nodeLinks() {
-    return new NodeLinks(backend, contexts, transport);
+    return new NodeLinks(backend, contexts.keySet().iterator().next(), transport);
   }
 }

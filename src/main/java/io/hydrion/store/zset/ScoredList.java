@@ -87,7 +87,7 @@ public final class ScoredList implements ScoredSource {
    * Adds a member unless it exists.
    *
    * @return the index of the existing member, or -1
-   * @throws NoMemoryException when the heap has no room
+   * @throws NoMemoryException when there is no memory
    */
   public int addOrFind(ByteBuffer a, int off, int len, double score) {
     int hash = hash(a, off, len);
