@@ -20,6 +20,8 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Directives;
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.Heap;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
@@ -125,10 +127,20 @@ class ArchitectureTest {
                 && words(allowed).stream().noneMatch(name -> isIn(to, name)));
   }
 
+  /** They reserve work-memory through their request. */
+  @Test
+  void commandsOfRedisTypes_neverAskAboutTheHeap() {
+    assertNoUse(
+        (from, to) ->
+            isIn(from, "command")
+                && !isIn(from, "command.info")
+                && (to.isEquivalentTo(Heap.class) || to.isEquivalentTo(Copies.class)));
+  }
+
   /** They are public only because the store has several packages. */
   @Test
   void internalsOfTheStore_stayInIt() {
-    Set<String> exported = Set.of("NoMemoryException", "Copies", "Arena", "HashTable", "CellMap");
+    Set<String> exported = Set.of("Arena", "HashTable", "CellMap");
     assertNoUse(
         (from, to) ->
             !isIn(from, "store")

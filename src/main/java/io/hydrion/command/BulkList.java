@@ -1,7 +1,6 @@
 package io.hydrion.command;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Buffers;
@@ -87,9 +86,13 @@ public final class BulkList {
     int doubled = Math.min(PAGE_BYTES_MAX, Math.max(FIRST_PAGE_BYTES, page.length * 2));
     int size = Math.max(doubled, least);
     closePage();
-    byte[] next = request.tryReserve(size) ? Heap.tryBytes(size) : null;
-    full = next == null;
-    page = next == null ? Bytes.EMPTY : next;
+    try {
+      page = request.allocate(size);
+      full = false;
+    } catch (NoMemoryException e) {
+      page = Bytes.EMPTY;
+      full = true;
+    }
   }
 
   private void closePage() {

@@ -112,6 +112,7 @@ public final class Effects {
 
   private int sourceFrom;
   private int sourceLength;
+  private Inserts sourceInserts = Inserts.NONE;
 
   /**
    * @param never whether effects are dropped even when the journal has a reader
@@ -560,7 +561,8 @@ public final class Effects {
    * Sets the bytes of the primary's stream that the next command ends. They are passed on to
    * replicas together with its effects, so that the keys and the offset always match.
    */
-  public void setSource(byte[] a, int off, int len) {
+  public void setSource(byte[] a, int off, int len, Inserts between) {
+    sourceInserts = between;
     source = a;
     sourceFrom = off;
     sourceLength = len;
@@ -574,8 +576,8 @@ public final class Effects {
   /** Passes the bytes set by {@link #setSource} on, unless that has been done. */
   public void passSource() {
     if (hasSource()) {
-      journal.pass(source, sourceFrom, sourceLength);
-      setSource(Bytes.EMPTY, 0, 0);
+      journal.pass(source, sourceFrom, sourceLength, sourceInserts);
+      setSource(Bytes.EMPTY, 0, 0, Inserts.NONE);
     }
   }
 

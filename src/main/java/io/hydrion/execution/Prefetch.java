@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.protocol.CommandBatch;
+import io.hydrion.store.KeyPrefetcher;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.index.HashTable;
 import io.hydrion.util.Bytes;
@@ -23,6 +24,7 @@ public final class Prefetch {
 
   private final CommandTable table;
   private final Keyspace keyspace;
+  private final KeyPrefetcher keyPrefetcher;
   private final @Nullable CommandSpec[] commands = new CommandSpec[CommandBatch.COMMANDS_MAX];
   private int[] slots = new int[INITIAL_ARGUMENTS];
   private int[] hashes = new int[INITIAL_ARGUMENTS];
@@ -36,6 +38,7 @@ public final class Prefetch {
   Prefetch(CommandTable table, Keyspace keyspace) {
     this.table = table;
     this.keyspace = keyspace;
+    keyPrefetcher = new KeyPrefetcher(keyspace, KEYS_MAX);
   }
 
   /** The command that a request of the batch names; null when it is unknown. */
@@ -108,7 +111,9 @@ public final class Prefetch {
       }
     }
     if (keys > 1) {
-      keyspace.prefetch(database, touchSlots, touchHashes, prefetchElements, keys);
+      keyPrefetcher.prefetch(database, touchSlots, touchHashes, prefetchElements, keys);
+    }
+    if (keys > 1 && elements > 0) {
       keyspace.prefetchElements(
           HashTable::prefetch,
           database,

@@ -74,6 +74,7 @@ public final class Request implements Arguments {
   private final Reservation reservation;
   private long neededBytes;
   private long handedOverBytes;
+  private byte[] scratch = Bytes.EMPTY;
   private byte[] bytes = Bytes.EMPTY;
 
   /** The same bytes, as the store takes them. */
@@ -561,6 +562,34 @@ public final class Request implements Arguments {
     }
   }
 
+  /**
+   * Returns a zeroed array, which is {@linkplain #reserve reserved}.
+   *
+   * @throws NoMemoryException when that much is not free
+   */
+  public byte[] allocate(int length) {
+    return grow(Bytes.EMPTY, length);
+  }
+
+  /** As {@link #allocate}, for a longer copy of an array, which it replaces. */
+  public byte[] grow(byte[] array, int length) {
+    reserve(length - array.length);
+    return Copies.of(array, 0, length);
+  }
+
+  /**
+   * Copies a range to the start of an array, which is valid until the next call.
+   *
+   * @throws NoMemoryException when there is no memory for it
+   */
+  public byte[] scratchCopy(ByteBuffer from, int offset, int length) {
+    if (scratch.length < length) {
+      scratch = grow(scratch, Math.max(length, 2 * Math.min(scratch.length, UNRESERVED_MAX)));
+    }
+    Buffers.copy(from, offset, scratch, 0, length);
+    return scratch;
+  }
+
   /** As {@link #reserve}; false instead of the exception. */
   public boolean tryReserve(long moreBytes) {
     try {
@@ -603,6 +632,7 @@ public final class Request implements Arguments {
     if (neededBytes != 0) {
       handedOverBytes = work == null ? 0 : neededBytes;
       neededBytes = 0;
+      scratch = Bytes.EMPTY;
       reservation.close();
     }
   }

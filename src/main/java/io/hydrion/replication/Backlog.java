@@ -1,7 +1,11 @@
 package io.hydrion.replication;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Span;
+import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
@@ -53,7 +57,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     private long acknowledged = Long.MAX_VALUE;
 
     /** The last block that has been read from disk for it, and its number. */
-    private byte @Nullable [] loaded;
+    private @Nullable Block loaded;
 
     private long loadedBlock = -1;
 
@@ -77,11 +81,30 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
+  /**
+   * {@link #BLOCK} bytes of the stream.
+   *
+   * @param span that of the large argument in which they lie; null for an array of the pool
+   */
+  private record Block(ByteBuffer bytes, @Nullable Span span) {
+    Block(byte[] array) {
+      this(ByteBuffer.wrap(array), null);
+    }
+
+    void release() {
+      if (span == null) {
+        BufferPool.release(bytes.array()); // it has grown old, where garbage would pile up
+      } else {
+        span.release();
+      }
+    }
+  }
+
   private final Runnable onBytes;
 
   /** By the offset of their first byte, divided by {@link #BLOCK}. */
   @GuardedBy("this")
-  private final Map<Long, byte[]> blocks = new HashMap<>();
+  private final Map<Long, Block> blocks = new HashMap<>();
 
   @GuardedBy("this")
   private final List<Position> positions = new ArrayList<>();
@@ -155,6 +178,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         return;
       }
       dropReader(Long.MAX_VALUE);
+      blocks.values().forEach(Block::release);
       blocks.clear();
       last = null;
       first = offset;
@@ -184,19 +208,27 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   }
 
   @Override
-  public void take(List<ByteBuffer> pieces, long offset) {
+  public void take(byte[] a, int off, int len, Inserts inserts, long offset) {
     synchronized (this) {
-      beginRecord(pieces.stream().mapToLong(ByteBuffer::remaining).sum(), offset);
-      for (ByteBuffer piece : pieces) {
-        while (piece.hasRemaining()) {
-          int at = (int) (end % BLOCK);
-          int n = Math.min(piece.remaining(), BLOCK - at);
-          piece.get(blockAt(at), at, n);
-          end += n;
-        }
-      }
+      beginRecord(len + inserts.length(), offset);
+      inserts.forEachPiece(a, off, off + len, this::add);
     }
     onBytes.run();
+  }
+
+  /** What stays only until replicas have read it is not copied out of its span. */
+  private synchronized void add(ByteBuffer piece, @Nullable Span span) {
+    while (piece.hasRemaining()) {
+      int at = (int) (end % BLOCK);
+      int n = Math.min(piece.remaining(), BLOCK - at);
+      if (span != null && at == 0 && piece.remaining() - BLOCK >= size && !isClosed) {
+        addBlock(new Block(piece.slice(piece.position(), BLOCK), span.retain()));
+        piece.position(piece.position() + BLOCK);
+      } else {
+        piece.get(blockAt(at), at, n);
+      }
+      end += n;
+    }
   }
 
   @GuardedBy("this")
@@ -209,29 +241,44 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private byte[] blockAt(int position) {
     byte[] block = last;
-    return block == null || position == 0 ? addBlock() : block;
-  }
-
-  /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
-  @GuardedBy("this")
-  private byte[] addBlock() {
-    size = wantedSize.getAsLong();
-    dropSlowReaders();
-    trim();
-    byte[] block = BufferPool.take(BLOCK);
-    blocks.put(end / BLOCK, block);
-    last = block;
-    if (isTooLong()) {
-      work();
+    if (block == null || position == 0) {
+      block = BufferPool.take(BLOCK);
+      last = block;
+      addBlock(new Block(block));
     }
     return block;
   }
 
+  /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
+  @GuardedBy("this")
+  private void addBlock(Block block) {
+    size = wantedSize.getAsLong();
+    dropSlowReaders();
+    trim();
+    blocks.put(end / BLOCK, block);
+    if (isTooLong()) {
+      work();
+    }
+  }
+
+  /** The array of a block that exists; one in a span is copied to an array first. */
+  @GuardedBy("this")
+  private byte[] arrayOf(long number) {
+    Block block = requireNonNull(blocks.get(number));
+    if (block.span == null) {
+      return block.bytes.array();
+    }
+    byte[] copy = BufferPool.take(BLOCK);
+    block.bytes.get(0, copy, 0, BLOCK);
+    blocks.put(number, new Block(copy));
+    block.release();
+    return copy;
+  }
+
   @GuardedBy("this")
   private void removeBlock(long number) {
-    byte[] block = blocks.remove(number);
-    if (block != null) {
-      BufferPool.release(block); // it has grown old, where garbage would pile up
+    if (blocks.remove(number) instanceof Block block) {
+      block.release();
     }
   }
 
@@ -357,8 +404,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (from == end || position.isLost) {
       return 0;
     }
-    byte[] block =
-        position.loadedBlock == from / BLOCK ? position.loaded : blocks.get(from / BLOCK);
+    Block block = position.loadedBlock == from / BLOCK ? position.loaded : blocks.get(from / BLOCK);
     if (block == null) {
       position.waits = from / BLOCK < onDisk;
       work();
@@ -367,7 +413,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     int at = (int) (from % BLOCK);
     int n = (int) Math.min(end - from, BLOCK - at);
     position.offset = from + n;
-    System.arraycopy(block, at, into, 0, n);
+    block.bytes.get(at, into, 0, n);
     return n;
   }
 
@@ -424,9 +470,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         removeBlock(number);
       }
       first = least;
-      byte[] block = blocks.get(first / BLOCK);
-      if (block != null) { // it may go to disk as a whole
-        Arrays.fill(block, 0, (int) (first % BLOCK), (byte) 0);
+      if (blocks.containsKey(first / BLOCK)) { // it may go to disk as a whole
+        Arrays.fill(arrayOf(first / BLOCK), 0, (int) (first % BLOCK), (byte) 0);
       }
       isPurging = isWorking;
       notifyAll();
@@ -446,6 +491,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   public synchronized void close() {
     isClosed = true;
     dropReader(Long.MAX_VALUE);
+    trim();
+    for (long number : List.copyOf(blocks.keySet())) {
+      byte[] unused = arrayOf(number); // no span is kept
+    }
     notifyAll();
   }
 
@@ -490,7 +539,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     synchronized (this) {
       reader = positions.stream().filter(position -> position.waits).findFirst().orElse(null);
       number = reader == null ? Math.max(first / BLOCK, onDisk) : reader.offset / BLOCK;
-      block = isTooLong() && number < end / BLOCK ? blocks.get(number) : null;
+      block =
+          isTooLong() && number < end / BLOCK && blocks.containsKey(number)
+              ? arrayOf(number)
+              : null;
       if (isClosed || isPurging) {
         return false;
       }
@@ -517,7 +569,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   private void load(Position reader, long number, byte[] block) {
     synchronized (this) {
       if (reader.waits) {
-        reader.loaded = block;
+        reader.loaded = new Block(block);
         reader.loadedBlock = number;
         reader.waits = false;
       }

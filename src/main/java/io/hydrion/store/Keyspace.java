@@ -353,41 +353,10 @@ public final class Keyspace {
   }
 
   /**
-   * Prefetches, without any lock, what lookups of these keys will read: first all tables, then the
-   * start of all records, so that the waits for memory overlap instead of adding up.
+   * Continues {@link KeyPrefetcher}: prefetches what lookups of elements in the keys' values will
+   * read.
    *
-   * @param elements scratch space for one element per key
-   */
-  public void prefetch(int database, int[] slots, int[] hashes, long[] elements, int count) {
-    // Short loops without a branch on what was just read let the processor run ahead over many
-    // keys.
-    for (int i = 0; i < count; i++) {
-      Partition partition = shardOfSlot(slots[i]).partition(database);
-      elements[i] = partition == null ? 0 : partition.homeAddress(slots[i], hashes[i]);
-    }
-    for (int i = 0; i < count; i++) {
-      Partition partition = shardOfSlot(slots[i]).partition(database);
-      elements[i] = partition == null ? 0 : partition.prefetchBucket((int) elements[i]);
-    }
-    int sum = 0;
-    for (int i = 0; i < count; i++) {
-      Partition partition = shardOfSlot(slots[i]).partition(database);
-      long element = elements[i];
-      if (partition != null && element != 0) {
-        if ((int) (element >>> 32) != hashes[i]) {
-          element = partition.prefetchIndex(slots[i], hashes[i]);
-          elements[i] = element;
-        }
-        sum += partition.prefetchRecord(element);
-      }
-    }
-    touched[0] = sum;
-  }
-
-  /**
-   * Continues {@link #prefetch}: prefetches what lookups of elements in the keys' values will read.
-   *
-   * @param elements as set by {@code touch}
+   * @param elements as set by that
    * @param keys the index of each element's key
    * @param elementHashes the hash of each element's name
    * @param places scratch space of the same length

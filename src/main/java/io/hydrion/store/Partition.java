@@ -36,8 +36,6 @@ public final class Partition {
   /** What a partition takes for each slot, however few its keys, once some of them expire. */
   static final int BYTES_PER_SLOT = 24;
 
-  private static final int CACHE_LINE = 64;
-
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
 
@@ -330,26 +328,9 @@ public final class Partition {
     return keys.homeAddress(slot & slotMask, hash);
   }
 
-  /** The index element at such an address; 0 when there is none. */
-  long prefetchBucket(int address) {
-    ByteBuffer chunk = arena.chunkOrNull(address);
-    int at = arena.offsetOrAny(address);
-    return chunk == null || at + 8 > chunk.capacity() ? 0 : Buffers.getLong(chunk, at);
-  }
-
   /** The index element that the lookup of a key will probably find. */
   long prefetchIndex(int slot, int hash) {
     return keys.peek(slot & slotMask, hash);
-  }
-
-  /** Continues after {@link #prefetchIndex}: reads the first two cache lines of a record. */
-  int prefetchRecord(long element) {
-    ByteBuffer chunk = arena.chunkOrNull(KeyIndex.address(element));
-    int at = arena.offsetOrAny(KeyIndex.address(element));
-    return chunk == null || at >= chunk.capacity()
-        ? 0
-        : Buffers.get(chunk, at)
-            + Buffers.get(chunk, Math.min(at + CACHE_LINE, chunk.capacity() - 1));
   }
 
   /**

@@ -10,6 +10,20 @@ import org.jspecify.annotations.Nullable;
 
 /** A range of hash slots of all databases, under a lock that its neighbors may share. */
 public final class Shard {
+  /**
+   * Receives each record of a shard as it was when the snapshot began, until the snapshot has taken
+   * it.
+   */
+  @FunctionalInterface
+  public interface SnapshotListener {
+    /**
+     * Takes a record; the shard's lock is held. It must not change the partition.
+     *
+     * @return false when it must receive the record again before that changes
+     */
+    boolean take(Partition partition, Entry entry);
+  }
+
   private static final VarHandle MEMORY;
 
   static {

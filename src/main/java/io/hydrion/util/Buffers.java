@@ -17,7 +17,7 @@ public final class Buffers {
   /*
    * A direct buffer's own methods check its session, order and mode at each access, which makes
    * commands a sixth to a third slower (decision 3). Where the JVM allows it, only the bounds are
-   * checked here. So the caller must keep a direct buffer alive, and writable; slabs are for good.
+   * checked here. So the caller must keep a direct buffer alive, and writable; slabs are for good. The accessors have at most 35 bytes of code, so that the compiler inlines them anywhere.
    */
   private static final boolean HAS_RAW_ACCESS =
       PlatformDependent.hasUnsafe()
@@ -62,16 +62,23 @@ public final class Buffers {
   }
 
   public static long getLong(ByteBuffer a, int at) {
-    if (isRaw(a)) {
-      return PlatformDependent.getLong(address(a, at, Long.BYTES));
-    }
+    return isRaw(a) ? PlatformDependent.getLong(address(a, at, Long.BYTES)) : viewLong(a, at);
+  }
+
+  private static long viewLong(ByteBuffer a, int at) {
     return a.hasArray() ? Bytes.getLong(a.array(), a.arrayOffset() + at) : (long) LONG.get(a, at);
   }
 
   public static void putLong(ByteBuffer a, int at, long value) {
     if (isRaw(a)) {
       PlatformDependent.putLong(address(a, at, Long.BYTES), value);
-    } else if (a.hasArray()) {
+    } else {
+      putViewLong(a, at, value);
+    }
+  }
+
+  private static void putViewLong(ByteBuffer a, int at, long value) {
+    if (a.hasArray()) {
       Bytes.putLong(a.array(), a.arrayOffset() + at, value);
     } else {
       LONG.set(a, at, value);
@@ -79,16 +86,23 @@ public final class Buffers {
   }
 
   public static int getInt(ByteBuffer a, int at) {
-    if (isRaw(a)) {
-      return PlatformDependent.getInt(address(a, at, Integer.BYTES));
-    }
+    return isRaw(a) ? PlatformDependent.getInt(address(a, at, Integer.BYTES)) : viewInt(a, at);
+  }
+
+  private static int viewInt(ByteBuffer a, int at) {
     return a.hasArray() ? Bytes.getInt(a.array(), a.arrayOffset() + at) : (int) INT.get(a, at);
   }
 
   public static void putInt(ByteBuffer a, int at, int value) {
     if (isRaw(a)) {
       PlatformDependent.putInt(address(a, at, Integer.BYTES), value);
-    } else if (a.hasArray()) {
+    } else {
+      putViewInt(a, at, value);
+    }
+  }
+
+  private static void putViewInt(ByteBuffer a, int at, int value) {
+    if (a.hasArray()) {
       Bytes.putInt(a.array(), a.arrayOffset() + at, value);
     } else {
       INT.set(a, at, value);

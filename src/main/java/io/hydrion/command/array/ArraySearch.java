@@ -7,7 +7,6 @@ import io.hydrion.algorithm.regex.Regex;
 import io.hydrion.algorithm.regex.RegexException;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -178,7 +177,7 @@ public final class ArraySearch {
     if (states > STATES_MAX) {
       throw RegexException.tooLarge();
     }
-    return (a, off, len) -> regex.isIn(Copies.of(a, off, len), 0, len);
+    return (a, off, len) -> regex.isIn(request.scratchCopy(a, off, len), 0, len);
   }
 
   // ---- elements

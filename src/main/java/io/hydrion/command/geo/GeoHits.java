@@ -1,6 +1,5 @@
 package io.hydrion.command.geo;
 
-import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.store.zset.ScoredSource;
 import io.hydrion.util.Buffers;
@@ -104,7 +103,7 @@ final class GeoHits {
       throw new NoMemoryException("the members that were found have more than 2 GiB");
     }
     memory.accept(size - members.length);
-    members = Copies.of(members, 0, (int) size);
+    members = Arrays.copyOf(members, (int) size);
   }
 
   private void grow() {

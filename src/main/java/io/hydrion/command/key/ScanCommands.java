@@ -7,7 +7,6 @@ import io.hydrion.command.MatchPattern;
 import io.hydrion.command.ScanOptions;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
@@ -144,7 +143,7 @@ public final class ScanCommands {
       try {
         Partition partition = shard.partition(request.db().index());
         if (partition != null && partition.random(entry, request.random())) {
-          byte[] key = Copies.of(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
+          byte[] key = entry.copyKey();
           entry.key(key, 0, key.length, keyspace.seed());
           if (!keyspace.isHidden(entry.slot()) && request.db().peek(entry)) {
             out.bulk(key);

@@ -10,7 +10,6 @@ import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -366,7 +365,8 @@ public final class SortCommand {
             DoubleText.parseBound(elements.bytes(), elements.offset(i), elements.length(i));
       } else if (find(by, i)) {
         weights[i] =
-            DoubleText.parseBound(Copies.of(value, valueOffset, valueLength), 0, valueLength);
+            DoubleText.parseBound(
+                request.scratchCopy(value, valueOffset, valueLength), 0, valueLength);
       }
       numbers &= !Double.isNaN(weights[i]);
     }

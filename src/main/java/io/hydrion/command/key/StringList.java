@@ -1,7 +1,6 @@
 package io.hydrion.command.key;
 
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -36,8 +35,7 @@ final class StringList {
       if (used + (long) len > grown) {
         throw new NoMemoryException("the strings have more than 2 GiB");
       }
-      request.reserve(grown - bytes.length);
-      bytes = Copies.of(bytes, 0, (int) grown);
+      bytes = request.grow(bytes, (int) grown);
     }
     Buffers.copy(a, off, bytes, used, len);
     put(used, len);

@@ -11,7 +11,6 @@ import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.memory.Copies;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -445,7 +444,7 @@ public final class BitmapCommands {
   }
 
   private static byte[] combine(Request request, Combination combination, int length) {
-    byte[] result = zeros(request, length);
+    byte[] result = request.allocate(length);
     switch (combination) {
       case AND -> combine(request, Bits.Operator.AND, result, 3);
       case OR -> combine(request, Bits.Operator.OR, result, 3);
@@ -464,7 +463,7 @@ public final class BitmapCommands {
         add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND, result, a, at, n));
       }
       case ONE -> {
-        byte[] again = zeros(request, length);
+        byte[] again = request.allocate(length);
         for (int i = 3; i < request.argc(); i++) {
           add(request, i, (a, at, n) -> Bits.countOnce(result, again, a, at, n));
         }
@@ -490,11 +489,6 @@ public final class BitmapCommands {
         found ? entry.bytes() : Buffers.EMPTY,
         found ? entry.valueOffset() : 0,
         found ? entry.valueLength() : 0);
-  }
-
-  private static byte[] zeros(Request request, int length) {
-    request.reserve(length);
-    return Copies.make(length, () -> new byte[length]);
   }
 
   private static void bitpos(Request request, RespWriter out) {

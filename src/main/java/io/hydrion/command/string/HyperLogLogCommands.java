@@ -280,7 +280,13 @@ public final class HyperLogLogCommands {
     Entry target = request.key(1);
     ByteBuffer sparse = emptySparse();
     if (request.db().write(target)) {
-      sparse = dense ? sparse : ByteBuffer.wrap(target.copyValue());
+      sparse =
+          dense
+              ? sparse
+              : ByteBuffer.wrap(
+                      request.scratchCopy(
+                          target.bytes(), target.valueOffset(), target.valueLength()))
+                  .slice(0, target.valueLength());
       markEdited(request, target);
     } else {
       request.db().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);

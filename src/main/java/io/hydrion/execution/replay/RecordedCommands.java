@@ -63,12 +63,17 @@ public final class RecordedCommands {
     int at = from;
     while (at < end) {
       batch.clear();
-      int next = decoder.decode(a, at, end, batch, CommandBatch.COMMANDS_MAX);
-      if (prefetches) {
+      boolean isAlone = decoder.hasDetached();
+      int next = decoder.decode(a, at, end, batch, isAlone ? 1 : CommandBatch.COMMANDS_MAX);
+      if (prefetches && !isAlone) {
         worker.prefetch().prepare(batch, session.database(), a);
       }
       for (int i = 0; i < batch.count(); i++) {
         run(a, i, target);
+      }
+      if (isAlone && batch.count() > 0) {
+        worker.request().forgetDetached();
+        decoder.releaseDetached();
       }
       if (next == at) {
         break;
@@ -91,7 +96,9 @@ public final class RecordedCommands {
     }
     Request request = worker.request();
     request.point(session, row, a, batch.offsets(), batch.lengths(), first, batch.argc(i));
-    if (prefetches && row == worker.prefetch().command(i)) {
+    if (decoder.hasDetached()) {
+      request.pointDetached(decoder);
+    } else if (prefetches && row == worker.prefetch().command(i)) {
       request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
     }
     CommandSpec command = request.resolve(row);

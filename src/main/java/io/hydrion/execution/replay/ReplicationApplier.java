@@ -10,15 +10,21 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.persistence.log.Inserts;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.LargeArgument;
+import io.hydrion.protocol.RespDecoder;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
+import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +76,12 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   private int end;
 
+  /** The large arguments that belong between those bytes, each with a reference of its own. */
+  private final Inserts inserts = new Inserts();
+
+  /** What has not arrived yet of the last one. */
+  private ByteBuffer unfilled = Buffers.EMPTY;
+
   /**
    * @param session represents the primary; keeps its database between connections
    * @param passesOn whether this server is a replica, whose own replicas get the same stream; if
@@ -116,6 +128,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Forgets what has been received but not applied: the primary will send it again. */
   public void reset() {
     session.decoder().reset();
+    session.decoder().releaseDetached();
+    releaseInserts();
+    unfilled = Buffers.EMPTY;
     transactions.forget(session);
     buffer = Bytes.EMPTY;
     start = 0;
@@ -138,6 +153,41 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException when the bytes are no commands, or a command is too long
    */
   public void receive(byte[] a, int off, int len) throws IOException {
+    int ofArgument = Math.min(len, unfilled.remaining());
+    if (ofArgument > 0) {
+      unfilled.put(a, off, ofArgument);
+    }
+    if (ofArgument < len) {
+      apply(a, off + ofArgument, len - ofArgument);
+      detachLargeArgument();
+    }
+  }
+
+  /** Moves a large argument that has begun to a span, which the store can adopt. */
+  private void detachLargeArgument() {
+    RespDecoder decoder = session.decoder();
+    int length = decoder.awaitedLength();
+    int arrived = end - decoded - decoder.awaitedOffset();
+    if (length >= WorkMemory.LARGE_BYTES
+        && arrived < length
+        && end - start + inserts.length() + length
+            <= Math.min(context.settings().get(CLIENT_QUERY_BUFFER_LIMIT), Integer.MAX_VALUE - 128)
+        && LargeArgument.tryAllocate(context.keyspace().slabs(), decoder.awaitedOffset(), length)
+            instanceof LargeArgument large) {
+      end -= arrived;
+      unfilled = large.bytes().duplicate().put(buffer, end, arrived);
+      moveTo(buffer); // so that its position stays
+      inserts.add(end, large.bytes(), large.span().retain());
+      decoder.detach(large);
+    }
+  }
+
+  private void releaseInserts() {
+    inserts.release();
+    inserts.truncate(0);
+  }
+
+  private void apply(byte[] a, int off, int len) throws IOException {
     reserve(len);
     System.arraycopy(a, off, buffer, end, len);
     end += len;
@@ -188,7 +238,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private void runBatch() throws IOException {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
-      worker.effects().setSource(buffer, start, length);
+      worker.effects().setSource(buffer, start, length, Inserts.NONE);
       while (!executor.runBatch(worker, batch.shards(), batch::run)) {
         checkNotStopped();
       }
@@ -209,7 +259,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (buffer.length - end >= more && kept > 0) {
       return;
     }
-    byte[] from = buffer;
+    byte[] target = buffer;
     if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
       long wanted =
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
@@ -222,14 +272,20 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       if (larger == null) {
         throw new IOException("no room for a command of the primary");
       }
-      buffer = larger;
+      target = larger;
     }
-    System.arraycopy(from, start, buffer, 0, kept);
-    if (from != buffer) {
-      BufferPool.release(from);
+    moveTo(target);
+  }
+
+  /** Moves the bytes from {@link #start} on to the beginning of an array, which may be the same. */
+  private void moveTo(byte[] target) {
+    System.arraycopy(buffer, start, target, 0, end - start);
+    if (target != buffer) {
+      BufferPool.release(buffer);
+      buffer = target;
     }
     decoded -= start;
-    end = kept;
+    end -= start;
     start = 0;
   }
 
@@ -248,7 +304,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       worker.storeRules().prefetch(request);
     }
     long bytes = request.byteCount() + session.queuedBytes();
-    if (bytes <= KEPT_MAX && isBatching && !hasSkipped && addToBatch(request, after)) {
+    if (bytes <= KEPT_MAX
+        && isBatching
+        && !hasSkipped
+        && inserts.isEmpty()
+        && addToBatch(request, after)) {
       return;
     }
     runBatch();
@@ -257,18 +317,19 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     boolean mayBePutOff =
         request.command().name().equals("replconf"); // with events, for a full disk
     if (!begins && !mayBePutOff && passesOn) {
-      worker.effects().setSource(buffer, start, after - start);
+      worker.effects().setSource(buffer, start, after - start, inserts);
     }
     execute(request);
     if (session.isClosing()) { // the primary sends again what has not been passed on
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
     if (mayBePutOff && passesOn) {
-      context.journal().pass(buffer, start, after - start);
+      context.journal().pass(buffer, start, after - start, inserts);
     }
     if (!begins) {
       worker.effects().passSource(); // of a command without effects
       start = after;
+      releaseInserts();
     }
     checkNotDiverged();
   }
@@ -283,7 +344,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     }
   }
 
-  /** Runs a command. It is repeated for some time when memory is short: a full sync costs more. */
+  /** Runs a command, once it has its locks. */
   private void execute(Request request) throws IOException {
     while (executor.run(worker, request, context.flags().restrictions())
         != CommandExecutor.Outcome.DONE) {

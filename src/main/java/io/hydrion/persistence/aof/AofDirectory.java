@@ -3,7 +3,6 @@ package io.hydrion.persistence.aof;
 import static io.hydrion.config.Directives.AOF_DISABLE_AUTO_GC;
 
 import io.hydrion.persistence.aof.AofManifest.Part;
-import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.persistence.log.LogSink;
 import io.hydrion.persistence.log.SnapshotWriter;
@@ -11,6 +10,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.SettingsView;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -131,10 +131,10 @@ public final class AofDirectory extends LogDirectory {
 
   @Override
   public int putBatchHead(
-      byte[] a, int from, int to, Inserts inserts, long syncedSize, long second) {
+      byte[] a, int from, List<ByteBuffer> records, long syncedSize, long second) {
     byte[] line = second == 0 ? Bytes.EMPTY : Bytes.of("#TS:" + second + "\r\n");
     long markAt = currentSize + line.length;
-    int start = hasSums ? AofReader.putMark(a, from, to, inserts, syncedSize, markAt) : from;
+    int start = hasSums ? AofReader.putMark(a, from, records, syncedSize, markAt) : from;
     System.arraycopy(line, 0, a, start - line.length, line.length);
     return start - line.length;
   }
@@ -237,8 +237,7 @@ public final class AofDirectory extends LogDirectory {
   private void putHeader(Disk.Output out) throws IOException {
     if (hasSums) {
       byte[] line = new byte[AofReader.MARK_LENGTH];
-      int from =
-          AofReader.putMark(line, line.length, line.length, Inserts.NONE, out.size(), out.size());
+      int from = AofReader.putMark(line, line.length, List.of(), out.size(), out.size());
       out.write(line, from, line.length - from);
     }
     out.sync();

@@ -3,11 +3,12 @@ package io.hydrion.persistence.aof;
 import static io.hydrion.persistence.log.ReadBuffers.READ;
 import static io.hydrion.persistence.log.ReadBuffers.RECORD_MAX;
 
-import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.ReadBuffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
@@ -102,17 +103,22 @@ final class AofReader {
   }
 
   /** Writes the mark before the bytes that it covers; returns where it begins. */
-  static int putMark(byte[] a, int from, int to, Inserts inserts, long synced, long offset) {
+  static int putMark(byte[] a, int from, List<ByteBuffer> covered, long synced, long offset) {
     int start = from - MARK_LENGTH;
     System.arraycopy(MARK, 0, a, start, MARK.length);
-    putHex(a, start + LENGTH_AT, start + SYNCED_AT, to - from + inserts.length());
+    putHex(
+        a,
+        start + LENGTH_AT,
+        start + SYNCED_AT,
+        covered.stream().mapToLong(ByteBuffer::remaining).sum());
     putHex(a, start + SYNCED_AT, start + OFFSET_AT, synced);
     putHex(a, start + OFFSET_AT, from - 2, offset);
     a[from - 2] = '\r';
     a[from - 1] = '\n';
     int summed = start + LENGTH_AT;
     CRC32C crc = new CRC32C();
-    inserts.pieces(a, summed, to).forEach(crc::update);
+    crc.update(a, summed, from - summed);
+    covered.forEach(crc::update);
     putHex(a, start + SUM_AT, summed, crc.getValue());
     return start;
   }

@@ -4,6 +4,8 @@ import io.hydrion.memory.Span;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The large arguments of a record, which stay in their spans. The record's array has all other
@@ -52,14 +54,20 @@ public final class Inserts {
   /** A range of the array that surrounds them all, and they, in order, as new buffers. */
   public List<ByteBuffer> pieces(byte[] a, int from, int to) {
     List<ByteBuffer> pieces = new ArrayList<>();
+    forEachPiece(a, from, to, (piece, span) -> pieces.add(piece));
+    return pieces;
+  }
+
+  /** Passes those pieces on, each with its span; that is null for a piece of the array. */
+  public void forEachPiece(
+      byte[] a, int from, int to, BiConsumer<ByteBuffer, @Nullable Span> action) {
     int at = from;
     for (Insert insert : all) {
-      pieces.add(ByteBuffer.wrap(a, at, insert.at - at));
-      pieces.add(insert.bytes.duplicate());
+      action.accept(ByteBuffer.wrap(a, at, insert.at - at), null);
+      action.accept(insert.bytes.duplicate(), insert.span);
       at = insert.at;
     }
-    pieces.add(ByteBuffer.wrap(a, at, to - at));
-    return pieces;
+    action.accept(ByteBuffer.wrap(a, at, to - at), null);
   }
 
   /** The same for a copy of the record that lies this much further on, until {@link #release}. */
@@ -70,7 +78,10 @@ public final class Inserts {
             .toList());
   }
 
-  void release() {
-    all.forEach(insert -> insert.span.release());
+  /** Drops one reference to each span. */
+  public void release() {
+    for (int i = 0; i < all.size(); i++) {
+      all.get(i).span.release();
+    }
   }
 }

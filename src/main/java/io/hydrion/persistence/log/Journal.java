@@ -65,10 +65,10 @@ public final class Journal {
      */
     void take(byte[] a, int off, int len, long offset);
 
-    /** As above, for a record with large arguments, in pieces. */
-    default void take(List<ByteBuffer> pieces, long offset) {
-      ByteBuffer whole = ByteBuffer.allocate(pieces.stream().mapToInt(ByteBuffer::remaining).sum());
-      pieces.forEach(whole::put);
+    /** As above, for a record with large arguments. It may retain their spans. */
+    default void take(byte[] a, int off, int len, Inserts inserts, long offset) {
+      ByteBuffer whole = ByteBuffer.allocate(len + (int) inserts.length());
+      inserts.pieces(a, off, off + len).forEach(whole::put);
       take(whole.array(), 0, whole.capacity(), offset);
     }
   }
@@ -322,10 +322,10 @@ public final class Journal {
    * Passes bytes of another server's stream on. The caller holds the locks of the keys that they
    * have changed.
    */
-  public void pass(byte[] a, int off, int len) {
+  public void pass(byte[] a, int off, int len, Inserts inserts) {
     lock.lock();
     try {
-      notifyReaders(a, off, len);
+      notifyReaders(a, off, len, inserts);
     } finally {
       lock.unlock();
     }
@@ -344,7 +344,7 @@ public final class Journal {
       if (inserts.isEmpty()) {
         reader.take(a, off, len, end);
       } else {
-        reader.take(inserts.pieces(a, off, off + len), end);
+        reader.take(a, off, len, inserts, end);
       }
     }
   }

@@ -114,12 +114,13 @@ public abstract class LogDirectory {
   /**
    * Writes the header of a batch before its records.
    *
+   * @param records their bytes, in pieces; the first begins at {@code a[from]}
    * @param syncedSize how many bytes of the file are known to be synced
    * @param second the timestamp, in s since the epoch; 0: none
    * @return where the bytes to be written begin
    */
   public int putBatchHead(
-      byte[] a, int from, int to, Inserts inserts, long syncedSize, long second) {
+      byte[] a, int from, List<ByteBuffer> records, long syncedSize, long second) {
     return from;
   }
 

@@ -334,9 +334,8 @@ final class LogWriter {
     }
     long began = System.nanoTime();
     delay(began);
-    int from =
-        directory.putBatchHead(
-            batch.bytes, batch.from, batch.to, batch.inserts, syncedSize, batch.second);
+    List<ByteBuffer> records = batch.inserts.pieces(batch.bytes, batch.from, batch.to);
+    int from = directory.putBatchHead(batch.bytes, batch.from, records, syncedSize, batch.second);
     int len = batch.to - from + (int) batch.inserts.length();
     try {
       int head = putPaddingHead(out, batch, len);

@@ -4,6 +4,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
+import io.hydrion.store.KeyPrefetcher;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -26,6 +27,7 @@ final class StringBatch {
   private static final int BYTES = 64 * 1024;
 
   private final Keyspace keyspace;
+  private final KeyPrefetcher prefetcher;
   private final boolean replaces;
   private final Entry current = new Entry();
   private final byte[] bytes = new byte[BYTES];
@@ -48,6 +50,7 @@ final class StringBatch {
    */
   StringBatch(Keyspace keyspace, boolean replaces) {
     this.keyspace = keyspace;
+    prefetcher = new KeyPrefetcher(keyspace, slots.length);
     this.replaces = replaces;
     firstOfShard = new int[keyspace.shardCount()];
   }
@@ -88,7 +91,7 @@ final class StringBatch {
       long hash = SeededHash.of(bytes, offsets[i], keyLengths[i], keyspace.seed());
       hashes[i] = (int) (hash >>> 32);
     }
-    keyspace.prefetch(database, slots, hashes, elements, count);
+    prefetcher.prefetch(database, slots, hashes, elements, count);
     Arrays.fill(firstOfShard, -1);
     for (int i = count - 1; i >= 0; i--) {
       int shard = keyspace.shardIndexOfSlot(slots[i]);

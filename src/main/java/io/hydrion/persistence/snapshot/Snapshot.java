@@ -11,7 +11,6 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.store.SnapshotListener;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Uninterruptibles;
@@ -451,7 +450,7 @@ public final class Snapshot {
   }
 
   /** The snapshot of one shard, under its lock. */
-  private final class Part implements SnapshotListener {
+  private final class Part implements Shard.SnapshotListener {
     private final Shard shard;
 
     /** The partition of each database, or null. */

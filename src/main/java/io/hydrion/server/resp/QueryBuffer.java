@@ -4,7 +4,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.memory.Span;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.memory.WorkMemory.Decision;
 import io.hydrion.protocol.LargeArgument;
@@ -30,12 +29,6 @@ final class QueryBuffer {
 
   private static final int LENGTH_MIN = 1024;
   private static final int LENGTH_MAX = Integer.MAX_VALUE - 128;
-
-  /** The most room before a large argument, for the head and the key of its record. */
-  private static final int HEAD_MAX = 1024;
-
-  /** Room after it, so that the end of its command needs no read of its own. */
-  private static final int TAIL_BYTES = 64;
 
   private final ServerContext context;
   private final Session session;
@@ -121,7 +114,7 @@ final class QueryBuffer {
       return null;
     }
     int at = large.offset() + large.bytes().capacity() - missingBytes;
-    int length = Math.min(missingBytes, ReadAllocator.TURN_BYTES) + TAIL_BYTES;
+    int length = Math.min(missingBytes, ReadAllocator.TURN_BYTES) + LargeArgument.TAIL_BYTES;
     return new SpanByteBuf(large.span(), large.span().buffer().slice(at, length), () -> {}).clear();
   }
 
@@ -241,15 +234,11 @@ final class QueryBuffer {
   private void beginArgument(boolean isAdmitted) {
     int length = awaitedLength();
     int start = from + decoder.awaitedOffset();
-    int head = Math.min(decoder.awaitedOffset() + 2 * Long.BYTES, HEAD_MAX);
-    long bytes = (long) head + length + TAIL_BYTES;
-    Span span =
-        isAdmitted && bytes <= Integer.MAX_VALUE
-            ? context.keyspace().slabs().tryAllocateArgument((int) bytes)
+    argument =
+        isAdmitted
+            ? LargeArgument.tryAllocate(context.keyspace().slabs(), decoder.awaitedOffset(), length)
             : null;
-    if (span != null) {
-      int offset = span.offset() + head;
-      argument = new LargeArgument(span, offset, span.buffer().slice(offset, length));
+    if (argument != null) {
       argument.bytes().put(0, array, start, to - start);
       detachedBytes += length;
     }

@@ -21,9 +21,6 @@ final class RegexCall extends Evaluator {
   /** What a compiled pattern may need for each character: {@code \pL} lists 600 ranges. */
   private static final int BYTES_PER_CHARACTER = 4096;
 
-  /** The bytes for each of a text: as UTF-16, a part of that, and the part while it is encoded. */
-  private static final int TEXT_COPIES = 8;
-
   /** Compiling a character takes about as long as this many steps of a match. */
   private static final int COMPILE_STEPS = 1000;
 
@@ -62,7 +59,7 @@ final class RegexCall extends Evaluator {
         characters += length(value, row);
       }
       long pattern = Math.min(SIZE_MAX, length(values[1], row));
-      long needed = TEXT_COPIES * characters + pattern * BYTES_PER_CHARACTER;
+      long needed = Character.BYTES * characters + pattern * BYTES_PER_CHARACTER;
       if (needed > counted) {
         scratch.texts().take(needed - counted);
         counted = needed;
@@ -80,7 +77,11 @@ final class RegexCall extends Evaluator {
     scratch.spend(regex.size);
     if (function == Function.REGEXP_EXTRACT) {
       int group = group(matcher, values[2].longs()[row]);
-      to.appendValue(Bytes.utf8(matcher.find() ? part(text, matcher, group) : ""));
+      int start = to.view().pool().start(to.size());
+      to.appendValue(Bytes.EMPTY);
+      if (matcher.find()) {
+        write(text, matcher.start(group), matcher.end(group), start, to);
+      }
     } else if (function == Function.REGEXP_REPLACE) {
       replace(text, matcher, string(values[2], row), options.contains("g"), scratch, to);
     } else {
@@ -151,10 +152,6 @@ final class RegexCall extends Evaluator {
     return (int) group;
   }
 
-  private static String part(String text, Matcher matcher, int group) {
-    return matcher.start(group) < 0 ? "" : text.substring(matcher.start(group), matcher.end(group));
-  }
-
   private static void replace(
       String text,
       Matcher matcher,
@@ -174,7 +171,7 @@ final class RegexCall extends Evaluator {
       }
       // An empty match directly after another does not count.
       if (matcher.end() > previousEnd) {
-        write(text.substring(copied, matcher.start()), start, to);
+        write(text, copied, matcher.start(), start, to);
         scratch.spend(by.length());
         expand(by, text, matcher, start, to);
         copied = matcher.end();
@@ -184,14 +181,21 @@ final class RegexCall extends Evaluator {
         break;
       }
     }
-    write(text.substring(copied), start, to);
+    write(text, copied, text.length(), start, to);
   }
 
-  /** Lengthens the last string of a column, which begins at {@code start} in its pool. */
-  private static void write(String piece, int start, ColumnBuilder to) {
-    byte[] bytes = Bytes.utf8(piece);
-    TextCall.check((long) to.view().pool().start(to.size()) - start + bytes.length);
-    to.extendLast(bytes, 0, bytes.length);
+  /**
+   * Adds a range of a text to the last string of a column, which begins at {@code start} in its
+   * pool.
+   */
+  private static void write(String text, int from, int end, int start, ColumnBuilder to) {
+    for (int at = from, next; at < end; at = next) {
+      next = at + Math.min(end - at, TextCall.PIECE_LENGTH);
+      next += next < end && Character.isLowSurrogate(text.charAt(next)) ? 1 : 0;
+      byte[] bytes = Bytes.utf8(text.substring(at, next));
+      TextCall.check((long) to.view().pool().start(to.size()) - start + bytes.length);
+      to.extendLast(bytes, 0, bytes.length);
+    }
   }
 
   /** Writes a replacement, in which a backslash precedes the number of a group or a backslash. */
@@ -203,11 +207,14 @@ final class RegexCall extends Evaluator {
         throw TableException.invalid(
             "in a replacement, a digit or a backslash follows a backslash");
       }
-      String part = next == '\\' ? "\\" : part(text, matcher, group(matcher, next - '0'));
-      write(by.substring(from, at) + part, start, to);
+      write(by, from, next == '\\' ? at + 1 : at, start, to);
+      if (next != '\\') {
+        int group = group(matcher, next - '0');
+        write(text, matcher.start(group), matcher.end(group), start, to);
+      }
       from = at + 2;
     }
-    write(by.substring(from), start, to);
+    write(by, from, by.length(), start, to);
   }
 
   /** A text that counts the work of reading it, so that a match can be cancelled. */

@@ -18,8 +18,8 @@ final class TextCall extends Evaluator {
   /** The longest text that a function may make. */
   private static final int LENGTH_MAX = 64 << 20;
 
-  /** Three strings of two bytes a character, and up to three bytes a character to encode one. */
-  private static final long CASE_COPIES = 9;
+  /** Long texts are converted in pieces of about this length. */
+  static final int PIECE_LENGTH = 8192;
 
   /** Bounds the time that TRIM takes for each character that it drops. */
   private static final int TRIMMED_MAX = 128;
@@ -68,10 +68,7 @@ final class TextCall extends Evaluator {
           splitPart(a, off, off + len, text(values[1], row), values[2].longs()[row], to);
       case LIKE_ESCAPE -> likeEscape(a, off, off + len, text(values[1], row), to);
       case REPLACE -> replace(a, off, len, text(values[1], row), text(values[2], row), to);
-      default -> {
-        byte[] changed = MemoryTracker.allocate(CASE_COPIES * len, () -> changeCase(a, off, len));
-        to.append(changed, 0, changed.length);
-      }
+      default -> changeCase(a, off, off + len, to);
     }
   }
 
@@ -107,6 +104,19 @@ final class TextCall extends Evaluator {
       }
     }
     return false;
+  }
+
+  /** Works on pieces, which end between characters, so that a long text needs no long copies. */
+  private void changeCase(byte[] a, int off, int end, ColumnBuilder to) {
+    to.appendValue(Bytes.EMPTY);
+    for (int at = off, next; at < end; at = next) {
+      next = at + Math.min(end - at, PIECE_LENGTH);
+      for (int i = 0; i < 3 && next < end && (a[next] & 0xc0) == 0x80; i++) {
+        next++;
+      }
+      byte[] changed = changeCase(a, at, next - at);
+      to.extendLast(changed, 0, changed.length);
+    }
   }
 
   /** Maps each character to one other, whatever stands around it, as DuckDB does. */

@@ -14,6 +14,7 @@ import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.EncryptionKeys;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -148,6 +149,56 @@ class LargeArgumentsTest {
     assertThat(client.call("SET", "k", value)).isEqualTo(OK);
     assertSame(client.call("GET", "k"), bulk(value));
     assertThat(slabs().inTransitBytes()).isZero();
+  }
+
+  @Test
+  void replicas_passLargeValuesOn_whileTheyAreOverwritten() throws IOException {
+    start(true, "repl-backlog-size 128kb", "repl-diskless-sync-delay 0");
+    try (Hydrion first = startReplica(server);
+        Hydrion second = startReplica(first)) {
+      String value = "";
+      for (int i = 0; i < 4; i++) {
+        value = value(3 * MB + i);
+        client.send("SET", "k", value);
+        client.send("SETRANGE", "k", "0", "x");
+        client.send(
+            "EVAL", "redis.call('set', 'a', ARGV[1]) redis.call('set', 'b', ARGV[1])", "0", value);
+        client.send("PUBLISH", "channel", value);
+      }
+      for (int i = 0; i < 16; i++) {
+        assertThat(client.reply(20_000)).doesNotStartWith("-");
+      }
+      client.call("SET", "done", "1");
+      try (RawSocket reader = new RawSocket(second.port())) {
+        await().until(() -> reader.call("EXISTS", "done").equals(":1\r\n"));
+        assertSame(reader.call("GET", "k"), bulk("x" + value.substring(1)));
+        assertSame(reader.call("GET", "b"), bulk(value));
+      }
+      assertThat(client.call("INFO", "stats")).contains("sync_full:1\r", "sync_partial_ok:0\r");
+      assertThat(info(first)).contains("sync_full:1\r");
+    }
+  }
+
+  private static String info(Hydrion of) throws IOException {
+    try (RawSocket socket = new RawSocket(of.port())) {
+      return socket.call("INFO");
+    }
+  }
+
+  private Hydrion startReplica(Hydrion primary) throws IOException {
+    Hydrion started =
+        TestServers.startNative(
+            Config.builder()
+                .port(0)
+                .bind("127.0.0.1")
+                .set("save", "")
+                .dir(Files.createTempDirectory(directory, "replica"))
+                .set("repl-backlog-size", "128kb")
+                .set("repl-diskless-sync-delay", "0")
+                .set("replicaof", "127.0.0.1", "" + primary.port())
+                .build());
+    await().until(() -> info(primary).contains("state=online"));
+    return started;
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.hydrion.table.expression;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.table.data.ColumnBuilder;
@@ -8,6 +9,7 @@ import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.util.Bytes;
+import java.util.Locale;
 import java.util.concurrent.CancellationException;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,6 +51,17 @@ class LongTextsTest {
     Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, cancelled);
     assertThatThrownBy(() -> evaluate(expression, scratch))
         .isInstanceOf(CancellationException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ä", "€", "𐐨"})
+  void pieces_endBetweenCharacters(String letter) {
+    Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, () -> {});
+    String text = "x" + letter.repeat(TextCall.PIECE_LENGTH);
+    assertThat(evaluate("UPPER(CONCAT(LEFT(s, 0), '" + text + "'))", scratch).get(0))
+        .isEqualTo(Bytes.utf8(text.toUpperCase(Locale.ROOT)));
+    assertThat(evaluate("REGEXP_EXTRACT(CONCAT(LEFT(s, 0), '" + text + "'), '.*')", scratch).get(0))
+        .isEqualTo(Bytes.utf8(text));
   }
 
   @ParameterizedTest
