@@ -617,7 +617,7 @@
             --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED
             --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
             -XX:+EnableDynamicAgentLoading -da:org.apache.calcite... -Dhydrion.hash.seed=20240229
-            -Dhydrion.leakDetection=true ${test.jvm}
+            -Dhydrion.leakDetection=true -Dhydrion.nativeMemory=true ${test.jvm}
           </argLine>
         </configuration>
       </plugin>

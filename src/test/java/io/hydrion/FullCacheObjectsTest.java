@@ -80,8 +80,8 @@ class FullCacheObjectsTest extends FullCacheFixture {
     }
     int refused = 0;
     for (int i = 0; i < 12 && refused < 3; i++) {
-      table("LOAD", "t", "FORMAT", "CSV", csv.toString());
       try {
+        table("LOAD", "t", "FORMAT", "CSV", csv.toString());
         table("UPDATE", "t", "SET", "1", "v", "1");
       } catch (JedisDataException e) {
         assertThat(e).hasMessageStartingWith("OOM");
@@ -137,7 +137,7 @@ class FullCacheObjectsTest extends FullCacheFixture {
     start(
         true,
         "--maxmemory 100% --maxmemory-policy volatile-random --appendonly yes"
-            + " --auto-aof-rewrite-percentage 0");
+            + " --auto-aof-rewrite-percentage 0 --work-memory 100mb");
     table("CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
     StringBuilder csv = new StringBuilder("id,s");
     List<String> insert = new ArrayList<>(words("INSERT t ROWS 4000"));

@@ -107,10 +107,10 @@ class FullCachePersistenceTest extends FullCacheFixture {
   @CsvSource({
     "12, XADD x * a 1; XADD x * f @ n 7; XADD x * @ v; XGROUP CREATE x @ 0; XGROUP CREATECONSUMER x"
         + " @ @",
-    "55, XADD x * f @ n 7",
-    "55, HSETEX h EX 9999 FIELDS 1 f @",
-    "30, RPUSH l @; SADD s @; ARSET a 5 @",
-    "27, SETRANGE @ 600000 v",
+    "18, XADD x * f @ n 7",
+    "18, HSETEX h EX 9999 FIELDS 1 f @",
+    "18, RPUSH l @; SADD s @; ARSET a 5 @",
+    "4, SETRANGE @ 600000 v",
     "20, TABLE.CREATE t SCHEMA 2 i I64 s TEXT; TABLE.INSERT t ROWS 3 1 @ 2 b 3 c; TABLE.DELETE t"
         + " WHERE i=2"
   })
@@ -156,7 +156,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
       }
       client.eval(
           "redis.call('dbsize') redis.set_repl(redis.REPL_NONE)"
-              + " redis.call('setrange', 'unlogged', 3e7, 'x') redis.call('del', 'unlogged')");
+              + " redis.call('setrange', 'unlogged', 1e7, 'x') redis.call('del', 'unlogged')");
       client.configSet("maxmemory-policy", "noeviction");
       String unused = awaitSameKeys(replica);
     }
@@ -190,7 +190,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
   @ParameterizedTest
   @CsvSource({
     "aof, string, 2000, 30",
-    "wal, string, 30000, 1",
+    "wal, string, 10000, 3",
     "aof, filter, 2000, 30",
     "wal, stream, 550, 150"
   })

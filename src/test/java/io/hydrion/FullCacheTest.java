@@ -44,7 +44,7 @@ class FullCacheTest extends FullCacheFixture {
     start(isLaunched, "--maxmemory 160mb --maxmemory-policy allkeys-random");
     for (int size : new int[] {500, 2000, 8000, 100_000, MB, 3 * MB, 700}) {
       assertThat(write(200 * MB, size)).as("refused writes of %d bytes", size).isZero();
-      assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 10 * 9);
+      assertThat(info("used_memory_dataset")).isGreaterThan(info("maxmemory_effective") / 10 * 9);
     }
   }
 
@@ -93,8 +93,7 @@ class FullCacheTest extends FullCacheFixture {
     assertThat(write(300 * MB, 4000)).isZero();
     assertThat(info("used_memory")).isGreaterThan(MAXMEMORY);
     assertThat(client.memoryDoctor()).contains("maxmemory is more than");
-    client.set("large", "x".repeat(30 << 20));
-    await().atMost(TIMEOUT).until(() -> client.memoryDoctor().contains("The heap has been full"));
+
     client.configSet("maxmemory", "20mb");
     await().atMost(TIMEOUT).until(() -> info("allocator_resident") < 40 * MB);
   }
@@ -225,7 +224,7 @@ class FullCacheTest extends FullCacheFixture {
 
   @Test
   void commandsThatStoreALargeResult_inACacheThatFillsTheHeap_evict() throws IOException {
-    start(true, "--maxmemory 100% --maxmemory-policy volatile-random");
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-random --work-memory 120mb");
     client.eval(
         "for i = 1, 250000 do redis.call('sadd', KEYS[1], ('x'):rep(100) .. i) end", 1, "set");
     for (Runnable store :
@@ -288,7 +287,7 @@ class FullCacheTest extends FullCacheFixture {
       })
   void copiesOfALargeValue_whileTheHeapFills_areMadeOrRefused(String command) throws IOException {
     start(true, "--maxmemory 100%");
-    client.hset(Bytes.of("h"), Bytes.of("f"), value(1, 50 * MB));
+    client.hset(Bytes.of("h"), Bytes.of("f"), value(1, 18 * MB));
     String[] arguments = words(command).stream().skip(1).toArray(String[]::new);
     do {
       try {
@@ -300,13 +299,13 @@ class FullCacheTest extends FullCacheFixture {
         reconnect();
       }
     } while (write(10 * MB, 50_000) == 0);
-    assertThat(client.hstrlen("h", "f")).isEqualTo(50 * MB);
+    assertThat(client.hstrlen("h", "f")).isEqualTo(18 * MB);
   }
 
   @Test
   void fieldTooLongToBeCopiedInAFullHeap_getsNoExpiry() throws IOException {
     start(true, "--maxmemory 100%");
-    String field = "f".repeat(44 * MB);
+    String field = "f".repeat(18 * MB);
     assertThatThrownBy(
             () ->
                 client.sendCommand(

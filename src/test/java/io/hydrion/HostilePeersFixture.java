@@ -58,6 +58,7 @@ abstract class HostilePeersFixture {
     command.addAll(words("-Xmx" + heapMb + "m -Xms32m -Xmn16m -XX:+UseG1GC"));
     command.addAll(words("-XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
     command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2 -XX:TieredStopAtLevel=1"));
+    command.add("--enable-native-access=ALL-UNNAMED");
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(List.of("server", "--save", "", "--bind", "127.0.0.1"));
     command.addAll(words("--requirepass secret --port " + port + " --http-port " + httpPort));

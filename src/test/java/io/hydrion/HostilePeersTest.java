@@ -143,7 +143,14 @@ class HostilePeersTest extends HostilePeersFixture {
   @ParameterizedTest
   @ValueSource(ints = {196, 330})
   void largeDocumentOnAFullCache_isStoredAndRead(int maxmemoryMb) throws IOException {
-    start(512, "--maxmemory", maxmemoryMb + "mb", "--maxmemory-policy", "allkeys-lru");
+    start(
+        512,
+        "--work-memory",
+        "140mb",
+        "--maxmemory",
+        maxmemoryMb + "mb",
+        "--maxmemory-policy",
+        "allkeys-lru");
     fill(maxmemoryMb + 20);
     assertThat(http("PUT /cache/a", new byte[60 * MB])).startsWith("HTTP/1.1 204 ");
     assertThat(client.strlen("a")).isEqualTo(60 * MB);
@@ -225,7 +232,7 @@ class HostilePeersTest extends HostilePeersFixture {
 
   @Test
   void reflectionResponsesThatAreNotRead() throws IOException {
-    start(128);
+    start(128, "--maxmemory", "1mb"); // nothing to borrow
     attack(httpPort, 40, reflectionCalls());
     assertClientsAreClosed();
   }
@@ -260,6 +267,7 @@ class HostilePeersTest extends HostilePeersFixture {
       })
   void largeEventsOnAFullCache_areStillReadByOthers(String request) throws IOException {
     startFullCache();
+    client.configSet("work-memory", "100mb");
     byte[] data = Bytes.of("x".repeat(15 * MB));
     command("EVENT.APPEND e", data);
     command("EVENT.SNAPSHOT SAVE e 0", data);

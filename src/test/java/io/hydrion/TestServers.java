@@ -6,7 +6,6 @@ import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.Server;
-import io.hydrion.memory.NativeMemory;
 import io.hydrion.server.Backend;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
@@ -30,16 +29,10 @@ public final class TestServers {
     return start(config, Clock.system(), Server.randomGenerator(), disk);
   }
 
-  /** Starts a server whose keys are in native memory, like those of a process. */
-  public static Hydrion startNative(Config config) {
+  /** Starts a server whose keys are on the heap. Those of all others are native in tests. */
+  public static Hydrion startOnHeap(Config config) {
     return new Hydrion(
-        Server.start(
-            config,
-            Clock.system(),
-            Server.randomGenerator(),
-            new FileDisk(),
-            null,
-            NativeMemory.open()));
+        Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), null, null));
   }
 
   public static Hydrion start(Config config, MetadataQuorum quorum) {

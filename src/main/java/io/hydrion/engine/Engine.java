@@ -625,6 +625,7 @@ public final class Engine implements AutoCloseable {
     context.keyspace().slabs().setZeroing(false);
     if (Boolean.getBoolean("hydrion.leakDetection")) {
       checkForLeaks();
+      context.keyspace().slabs().discardAll();
     }
   }
 

@@ -113,10 +113,12 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
-    return start(config, clock, random, disk, quorum, null);
+    // Tests set it, so that their servers store keys as a process does.
+    boolean isNative = Boolean.getBoolean("hydrion.nativeMemory");
+    return start(config, clock, random, disk, quorum, isNative ? NativeMemory.open() : null);
   }
 
-  /** As above, with its keys in this memory instead of the Java heap. */
+  /** As above, with its keys in this memory; null: on the Java heap. */
   public static Server start(
       Config config,
       Clock clock,

@@ -207,6 +207,7 @@ public final class Request implements Arguments {
   /** They are about to be released. */
   public void forgetDetached() {
     if (detached != null) {
+      detached.copies.values().forEach(BufferPool::release);
       detached = null;
     }
   }
@@ -455,14 +456,15 @@ public final class Request implements Arguments {
    */
   public ByteBuffer message(int i) {
     if (!worker.isNested()) {
-      return ByteBuffer.wrap(bytes(i), offset(i), length(i));
+      return buffer(i).slice(offset(i), length(i));
     }
     reserve(length(i));
     byte[] copy = BufferPool.tryTakeTight(length(i));
     if (copy == null) {
       throw NoMemoryException.forWork(length(i));
     }
-    return ByteBuffer.wrap(copy).put(bytes(i), offset(i), length(i)).flip();
+    Buffers.copy(buffer(i), offset(i), copy, 0, length(i));
+    return ByteBuffer.wrap(copy, 0, length(i));
   }
 
   /**
@@ -529,8 +531,16 @@ public final class Request implements Arguments {
       if (!(decoder.detached(position) instanceof LargeArgument large)) {
         return otherwise;
       }
-      return copies.computeIfAbsent(
-          position, any -> Copies.of(large.bytes(), 0, large.bytes().capacity()));
+      return copies.computeIfAbsent(position, any -> copy(large.bytes()));
+    }
+
+    private static byte[] copy(ByteBuffer argument) {
+      byte[] copy = BufferPool.tryTakeTight(argument.capacity());
+      if (copy == null) {
+        throw NoMemoryException.forWork(argument.capacity());
+      }
+      argument.get(0, copy, 0, argument.capacity());
+      return copy;
     }
   }
 

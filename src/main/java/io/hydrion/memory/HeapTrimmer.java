@@ -49,13 +49,15 @@ public final class HeapTrimmer {
 
   private HeapTrimmer() {}
 
-  /** Allows collections, and starts a thread that shrinks the heap where those are concurrent. */
+  /**
+   * Starts the thread that shrinks the heap. Nothing is asked of a collector that would stop all
+   * threads.
+   */
   public static void start() {
-    isRunning = true;
     Thread.ofPlatform().daemon().name("hydrion-heap-trimmer").start(HeapTrimmer::run);
   }
 
-  /** Whether the server has the JVM to itself. */
+  /** Whether the server has the JVM to itself, and its cycles are concurrent. */
   public static boolean isRunning() {
     return isRunning;
   }
@@ -125,9 +127,8 @@ public final class HeapTrimmer {
 
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
-    boolean isConcurrent =
-        vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
-    while (isConcurrent) {
+    isRunning = vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
+    while (isRunning) {
       LockSupport.parkNanos(PERIOD_NS);
       trimIfWorthIt();
     }

@@ -2,6 +2,8 @@ package io.hydrion.memory;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -63,7 +65,7 @@ final class PageHeap {
   private final Run probe = new Run(ByteBuffer.allocate(0), -1, 0, 0);
 
   @GuardedBy("this")
-  private int slabs;
+  private final List<ByteBuffer> slabs = new ArrayList<>();
 
   @GuardedBy("this")
   private int ticks;
@@ -97,7 +99,8 @@ final class PageHeap {
       if (slab == null) {
         return null;
       }
-      found = new Run(slab, slabs++, 0, slab.capacity());
+      found = new Run(slab, slabs.size(), 0, slab.capacity());
+      slabs.add(slab);
       add(found, clean);
     }
     return cut(found, length);
@@ -141,6 +144,10 @@ final class PageHeap {
         add(run, clean);
       }
     }
+  }
+
+  synchronized void discardAll() {
+    slabs.forEach(slab -> system.discard(slab, 0, slab.capacity()));
   }
 
   private synchronized @Nullable Run takeExcess(long keptBytes) {

@@ -231,6 +231,13 @@ public final class SlabAllocator {
     }
   }
 
+  /** Gives back all pages, also those in use, for a JVM that outlives its server. */
+  public void discardAll() {
+    if (pages != null) {
+      pages.discardAll();
+    }
+  }
+
   /** Gives back all free pages. */
   public void purge() {
     if (pages != null) {

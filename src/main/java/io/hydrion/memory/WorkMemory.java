@@ -141,7 +141,7 @@ public final class WorkMemory {
     Admission first = waiters.isEmpty() ? null : waiters.first();
     boolean isAdmitted = first != null && tryAdmit(first);
     boolean isOverdue = clock.monotonicMillis() - movedAtMillis >= WAIT_MILLIS_MAX;
-    if (first == null || !(isAdmitted || isOverdue || first.wantedBytes > max())) {
+    if (first == null || !(isAdmitted || isOverdue || first.isBeyond(max()))) {
       return null;
     }
     waiters.remove(first);
@@ -192,6 +192,10 @@ public final class WorkMemory {
       this.listener = listener;
     }
 
+    private boolean isBeyond(long most) {
+      return heldBytes + wantedBytes > most;
+    }
+
     /** What has been admitted. A sender that reports its memory otherwise closes it afterwards. */
     public Reservation granted() {
       return granted;
@@ -207,7 +211,7 @@ public final class WorkMemory {
         wantedBytes = bytes;
         if ((waiters.isEmpty() || ticket < waiters.first().ticket) && tryAdmit(this)) {
           return Decision.ADMITTED;
-        } else if (bytes > max()) {
+        } else if (isBeyond(max())) {
           return Decision.REFUSED;
         } else if (waiters.isEmpty()) {
           movedAtMillis = clock.monotonicMillis();

@@ -125,6 +125,12 @@ public final class ClientMemory {
     return evicted.get();
   }
 
+  /** Counts one more of those. */
+  public void countEvicted() {
+    evicted.incrementAndGet();
+    evictedAtMillis = clock.monotonicMillis();
+  }
+
   /** When the last client was closed for its memory, by the monotonic clock. */
   public long evictedAtMillis() {
     return evictedAtMillis;
@@ -360,8 +366,7 @@ public final class ClientMemory {
         holder.bytes);
     session.cutOff();
     stopCounting(session);
-    evicted.incrementAndGet();
-    evictedAtMillis = clock.monotonicMillis();
+    countEvicted();
     session.output().close(false);
   }
 }

@@ -234,7 +234,7 @@ public final class PubSub {
    * Sends a message to all subscribers.
    *
    * @param messenger of the thread that runs the publisher's command
-   * @param message has an array, which is not used after the call
+   * @param message is not used after the call
    * @return how many clients it was sent to
    */
   public int publish(MessageSender messenger, Kind kind, byte[] channel, ByteBuffer message) {
@@ -392,7 +392,7 @@ public final class PubSub {
         out.bulk(pattern);
       }
       out.bulk(channel);
-      out.bulk(message.array(), message.arrayOffset() + message.position(), message.remaining());
+      out.bulk(message, message.position(), message.remaining());
       return out;
     }
 

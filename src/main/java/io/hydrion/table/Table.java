@@ -448,7 +448,7 @@ public final class Table {
       if (reserved >= UNCHECKED_MAX) {
         if (!Heap.fits(reserved, reserved)) {
           throw new TableException(
-              TableException.Reason.MEMORY, "no room on the heap for the table");
+              TableException.Reason.MEMORY, "'work-memory' has no room for the table");
         }
         reserved = 0;
       }

@@ -21,10 +21,10 @@ import jdk.jfr.consumer.RecordingFile;
 public final class LargeAllocations {
   public static final String LARGE = "a".repeat(3 << 20);
 
-  /** Classes and methods that ask for room before, for all of the copies that they make. */
+  /** Classes and methods that reserve before, or copy a key, whose length is bounded. */
   private static final Pattern ASKED_BEFORE =
       Pattern.compile(
-          "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve)|\\.Entry\\.copyKey"
+          "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.keyBytes)|\\.Entry\\.copyKey"
               + " < .*\\.(Database\\.notifyEvent|StoreRules\\.keyOf)"
               + "|^io\\.hydrion\\.(lua|table\\.expression\\.RegexCall)\\.");
 

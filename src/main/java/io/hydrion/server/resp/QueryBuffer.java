@@ -222,8 +222,9 @@ final class QueryBuffer {
     } else if (awaitsLargeArgument()) {
       place.granted().add(-place.granted().bytes()); // it is about to count as the client's
       beginArgument(decision == Decision.ADMITTED);
-    } else if (decision
-        == Decision.REFUSED) { // its commands cannot be told apart from what follows
+    } else if (decision == Decision.REFUSED) {
+      // Its commands cannot be told apart from what follows.
+      context.clientMemory().countEvicted();
       LOG.warn("Closing client {}: work-memory has no room for its request", session.address());
       session.output().send(Bytes.of("-" + NoMemoryException.WORK_ERROR + "\r\n"));
       session.output().close(true);

@@ -142,7 +142,8 @@ public final class MemoryTracker {
   }
 
   private static TableException noMemory() {
-    return new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
+    return new TableException(
+        TableException.Reason.MEMORY, "'work-memory' has no room for the rows");
   }
 
   public void free(long bytes) {

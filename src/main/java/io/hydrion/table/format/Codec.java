@@ -152,7 +152,8 @@ public enum Codec {
     private byte[] resized(int to) {
       byte[] array = Heap.tryBytes(to);
       if (array == null) {
-        throw new TableException(TableException.Reason.MEMORY, "no room on the heap for the data");
+        throw new TableException(
+            TableException.Reason.MEMORY, "'work-memory' has no room for the data");
       }
       System.arraycopy(bytes, 0, array, 0, length);
       return array;

@@ -44,7 +44,7 @@ class LargeArgumentsTest {
     for (String setting : settings) {
       config.set(setting.split(" ")[0], setting.split(" ")[1]);
     }
-    server = isNative ? TestServers.startNative(config.build()) : Hydrion.start(config.build());
+    server = isNative ? Hydrion.start(config.build()) : TestServers.startOnHeap(config.build());
     client = new RawSocket(server.port());
   }
 
@@ -187,7 +187,7 @@ class LargeArgumentsTest {
 
   private Hydrion startReplica(Hydrion primary) throws IOException {
     Hydrion started =
-        TestServers.startNative(
+        Hydrion.start(
             Config.builder()
                 .port(0)
                 .bind("127.0.0.1")
@@ -199,6 +199,17 @@ class LargeArgumentsTest {
                 .build());
     await().until(() -> info(primary).contains("state=online"));
     return started;
+  }
+
+  @Test
+  void compressedValue_isLoaded() throws IOException {
+    start(true);
+    String value = value(1000).repeat(4000) + "a".repeat(MB);
+    client.call("SET", "k", value);
+    client.call("SAVE");
+    stop();
+    start(true);
+    assertSame(client.call("GET", "k"), bulk(value));
   }
 
   @Test

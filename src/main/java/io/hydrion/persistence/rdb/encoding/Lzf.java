@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb.encoding;
 
+import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
 
 /**
@@ -34,10 +35,8 @@ final class Lzf {
    * @throws RdbFormatException when the input is invalid
    */
   static int expand(byte[] in, int off, int len, ByteBuffer to, boolean isLast) {
-    byte[] out = to.array();
-    int start = to.arrayOffset();
-    int outEnd = start + to.limit();
-    int o = start + to.position();
+    int outEnd = to.limit();
+    int o = to.position();
     int i = off;
     int end = off + len;
     while (i < (isLast ? end : end - LITERALS_MAX)) {
@@ -45,7 +44,7 @@ final class Lzf {
       if (control < LITERALS_MAX) {
         int n = control + 1;
         check(n <= end - i && n <= outEnd - o);
-        System.arraycopy(in, i, out, o, n);
+        Buffers.copy(in, i, to, o, n);
         i += n;
         o += n;
         continue;
@@ -58,14 +57,14 @@ final class Lzf {
       n += 2;
       check(i < end);
       int from = o - ((control & 0x1f) << 8 | in[i++] & 0xff) - 1;
-      check(from >= start && n <= outEnd - o);
-      for (int k = 0; k < n; k++) { // byte by byte, since the ranges may overlap
-        out[o + k] = out[from + k];
+      check(from >= 0 && n <= outEnd - o);
+      for (int last = o + n, piece; o < last; o += piece) { // a pattern may repeat itself
+        piece = Math.min(last - o, o - from);
+        Buffers.copy(to, from, to, o, piece);
       }
-      o += n;
     }
     check(!isLast || o == outEnd);
-    to.position(o - start);
+    to.position(o);
     return end - i;
   }
 
