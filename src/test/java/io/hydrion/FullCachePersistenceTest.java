@@ -79,6 +79,17 @@ class FullCachePersistenceTest extends FullCacheFixture {
   }
 
   @ParameterizedTest
+  @ValueSource(strings = {"s:gsub('x', s)", "table.concat(t)", "redis.call('mget', unpack(k))"})
+  void tinyServer_refusesALongResultOfAScript(String result) throws IOException {
+    start(
+        true, "-XX:-UseG1GC -XX:+UseSerialGC -Xms16m -Xmn6m -Xmx48m -Xlog:gc=off:file=gc.log", "");
+    String script =
+        "local s, t, k = ('x'):rep(1e5), {}, {} redis.call('set', 'k', s) for i = 1, 7000 do t[i] ="
+            + " s k[i] = 'k' end return #";
+    assertThatThrownBy(() -> client.eval(script + result)).hasMessageContaining("memory");
+  }
+
+  @ParameterizedTest
   @CsvSource({"5, false", "5, true", "53, false", "53, true"})
   void fullServer_startsAgainWithTheSameSettings(int megabytes, boolean isCompressible)
       throws Exception {

@@ -182,7 +182,8 @@ public final class Effects {
   }
 
   /**
-   * A request that has waited for its admission is not refused for what others have taken since.
+   * A request or transaction that has waited for its admission is not refused for what others have
+   * taken since.
    */
   private boolean reserveFor(Request request) {
     long more = request.respLength() + OPTIONS_BYTES;
@@ -193,7 +194,7 @@ public final class Effects {
       more -= request.largeArgument(i) == null ? 0 : request.length(i);
     }
 
-    return !isKept || isLost || hasRoom(more) || grow(more, request.isNested());
+    return !isKept || isLost || hasRoom(more) || grow(more, request.isCalledByScript());
   }
 
   /** Reserves room for further effects of about this many bytes; false when there is none. */

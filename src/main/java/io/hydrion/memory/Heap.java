@@ -59,7 +59,11 @@ public final class Heap {
   private static boolean fitsBesideGarbage(long bytes) {
     long max = Runtime.getRuntime().maxMemory();
     long used = usedBytes() + ALLOCATING.get() + bytes;
-    return used + Math.max(sum(MemoryBudget::nativeBytes), max / 16) <= max;
+    // Slabs are worth no full collection. The serial collector puts large arrays only in its old
+    // part.
+    long besides =
+        HeapTrimmer.isConcurrent() ? Math.max(sum(MemoryBudget::nativeBytes), max / 16) : max / 6;
+    return used + besides <= max;
   }
 
   /** Returns a zeroed array, or null when it does not fit. */
@@ -94,7 +98,8 @@ public final class Heap {
   /** Whether the committed heap and the slabs exceed the limit, so that one has to shrink. */
   public static boolean isOvercommitted() {
     Runtime jvm = Runtime.getRuntime();
-    return jvm.totalMemory() + sum(MemoryBudget::nativeBytes) > jvm.maxMemory();
+    return HeapTrimmer.isConcurrent()
+        && jvm.totalMemory() + sum(MemoryBudget::nativeBytes) > jvm.maxMemory();
   }
 
   /** Gives up what only waits to be reused. */

@@ -34,6 +34,7 @@ public final class HeapTrimmer {
   private static final int FILLER_BYTES = 64 * 1024;
 
   private static volatile boolean isRunning;
+  private static volatile boolean isConcurrent;
   private static volatile boolean isRequested;
 
   // Guarded by the class's lock.
@@ -50,14 +51,18 @@ public final class HeapTrimmer {
   private HeapTrimmer() {}
 
   /**
-   * Starts the thread that shrinks the heap. Nothing is asked of a collector that would stop all
-   * threads.
+   * Allows collections: G1's concurrent ones, by which a thread also shrinks the heap, and those of
+   * the serial collector, which has no cheaper ones.
    */
   public static void start() {
     Thread.ofPlatform().daemon().name("hydrion-heap-trimmer").start(HeapTrimmer::run);
   }
 
-  /** Whether the server has the JVM to itself, and its cycles are concurrent. */
+  static boolean isConcurrent() {
+    return isConcurrent;
+  }
+
+  /** Whether the server has the JVM to itself, and may ask for collections. */
   public static boolean isRunning() {
     return isRunning;
   }
@@ -127,8 +132,9 @@ public final class HeapTrimmer {
 
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
-    isRunning = vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
-    while (isRunning) {
+    isConcurrent = vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
+    isRunning = isConcurrent || (vm != null && isOn(vm, "UseSerialGC"));
+    while (isConcurrent) {
       LockSupport.parkNanos(PERIOD_NS);
       trimIfWorthIt();
     }

@@ -13,6 +13,7 @@ import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.WorkMemory;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -242,9 +243,20 @@ public final class SetCommands {
   private static void popSome(
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long size = set.size();
-    if (count > 1 && size > 1 && out.collects()) { // by the average: they are yet to be drawn
+    boolean isNamed = count < size && request.isLogged();
+    if (count > 1
+        && size > 1
+        && (out.collects() || isNamed)) { // by the average: they are yet to be drawn
       long each = request.db().partition(entry).bytesOf(entry) / size;
-      out.expect((each < ESTIMATED_MIN ? sampledBytes(set, count) : each) * Math.min(count, size));
+      if (out.collects()) {
+        out.expect(
+            (each < ESTIMATED_MIN ? sampledBytes(set, count) : each) * Math.min(count, size));
+      }
+      if (isNamed
+          && each * count > WorkMemory.LARGE_BYTES
+          && !request.worker().effects().tryReserve(each * count)) {
+        throw NoMemoryException.forWork(each * count);
+      }
     }
     if (count == 0 || size == 0) {
       out.set(0);

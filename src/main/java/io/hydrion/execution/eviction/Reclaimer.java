@@ -130,7 +130,7 @@ public final class Reclaimer implements DirectReclaim {
     BufferPool.trim();
     context.clientMemory().closeIfShort();
     budget.work().admitWaiting();
-    isOvercommitted = HeapTrimmer.isRunning() && Heap.isOvercommitted();
+    isOvercommitted = Heap.isOvercommitted();
     if (context.keyspace().stores().all().stream().anyMatch(NamedStore::isFull)) {
       eviction.shrinkSoon();
     }

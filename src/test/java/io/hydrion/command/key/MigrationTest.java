@@ -430,7 +430,7 @@ class MigrationTest {
     assertThat(asked.await(5, TimeUnit.SECONDS)).isTrue();
     engine.close();
     assertThat(EngineParts.executor(engine).background().size()).isZero();
-    assertThat(other.call("GET", "k")).isEqualTo("v");
+    assertThat(engine.context().keyspace().size(0)).isOne();
   }
 
   @Test

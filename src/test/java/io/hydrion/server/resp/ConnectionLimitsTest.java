@@ -389,6 +389,8 @@ class ConnectionLimitsTest {
     storeBig();
     try (WireClient small = connect();
         WireClient large = connect()) {
+      small.ask("SETRANGE big 0 x"); // replies copy a string that has been edited
+
       small.send("GET big\r\n".repeat(8));
       large.send("GET big\r\n".repeat(40));
       small.bytes(1);

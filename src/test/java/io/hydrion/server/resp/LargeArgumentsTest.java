@@ -283,6 +283,16 @@ class LargeArgumentsTest {
   }
 
   @Test
+  void popThatCouldNotBeLogged_changesNothing() throws IOException {
+    start(true, "maxmemory 12mb", "work-memory 4mb", "appendonly yes");
+    for (int i = 0; i < 100; i++) {
+      client.call("SADD", "s", value(100_000));
+    }
+    assertThat(client.call("SPOP", "s", "70")).isEqualTo(NO_MEMORY);
+    assertThat(client.call("SCARD", "s")).isEqualTo(":100\r\n");
+  }
+
+  @Test
   void request_waitsForMemory_whileSmallCommandsRun() throws IOException {
     start(true, "maxmemory 4mb", "work-memory 4mb");
     byte[] request = RawSocket.encode("SET", "first", "x".repeat(3 * MB));
