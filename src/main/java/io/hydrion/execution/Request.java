@@ -667,14 +667,17 @@ public final class Request implements Arguments {
     }
   }
 
-  /** An element is loaded through a buffer, also when the server has filled up since. */
   private void checkElements() {
-    long most = worker.context().budget().work().limit() / 2;
-    for (int i = 1; i < argc && !isReplaying(); i++) {
-      if (length(i) > most) {
+    for (int i = 1; i < argc; i++) {
+      if (length(i) > elementLengthMax()) {
         throw NoMemoryException.forWork(length(i));
       }
     }
+  }
+
+  /** An element is loaded through a buffer, also when the server has filled up since. In bytes. */
+  public long elementLengthMax() {
+    return isCopying() ? Long.MAX_VALUE : worker.context().budget().work().limit() / 2;
   }
 
   /**

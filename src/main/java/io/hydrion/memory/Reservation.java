@@ -24,6 +24,7 @@ public final class Reservation implements AutoCloseable {
   /** Reserves this many more bytes; false, and nothing has changed, when they are not free. */
   public boolean tryGrow(long more) {
     if (more > 0 && !memory.hasFree(more)) {
+      memory.recordRefusal(more);
       return false;
     }
     add(more);

@@ -68,6 +68,9 @@ public final class WorkMemory {
 
   private volatile int waiting;
 
+  /** Until when memory counts as short because of a refusal, by the monotonic clock. */
+  private volatile long shortUntilMillis = Long.MIN_VALUE;
+
   WorkMemory(MemoryBudget budget, Clock clock) {
     this.budget = budget;
     this.clock = clock;
@@ -120,6 +123,18 @@ public final class WorkMemory {
   void add(Part part, long delta) {
     reserved.addAndGet(delta);
     reservedBy.addAndGet(part.ordinal(), delta);
+  }
+
+  /** Whether somebody waits for memory, or has lately been refused some. */
+  public boolean isShort() {
+    return waiting > 0 || clock.monotonicMillis() < shortUntilMillis || available() < 0;
+  }
+
+  /** Notes a refusal, unless no client that gives way would help. */
+  void recordRefusal(long bytes) {
+    if (bytes <= max()) {
+      shortUntilMillis = clock.monotonicMillis() + WAIT_MILLIS_MAX;
+    }
   }
 
   /** How many requests wait. */

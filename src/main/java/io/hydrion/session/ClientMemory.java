@@ -166,12 +166,12 @@ public final class ClientMemory {
   }
 
   /**
-   * Closes the clients that make no progress while others wait for their memory, and the largest if
+   * Closes the clients that make no progress while others lack their memory, and the largest if
    * there is too little. To be called ten times a second.
    */
   public synchronized void closeIfShort() {
     Map<Session, Progress> next = new HashMap<>();
-    if (work.waiting() > 0 || work.available() < 0) {
+    if (work.isShort()) {
       holders().forEach(session -> closeIfStalled(session, next));
     }
     progress = next;

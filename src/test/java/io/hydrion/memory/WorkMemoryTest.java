@@ -70,6 +70,19 @@ class WorkMemoryTest {
   }
 
   @Test
+  void refusal_makesMemoryShortForAWhile_ifOthersHoldIt() {
+    try (Reservation held = work.reservation(Part.QUERIES)) {
+      held.grow(50 * MB);
+      assertThat(work.reservation(Part.COMMANDS).tryGrow(500 * MB)).isFalse();
+      assertThat(work.isShort()).isFalse();
+      assertThat(work.reservation(Part.COMMANDS).tryGrow(30 * MB)).isFalse();
+      assertThat(work.isShort()).isTrue();
+      clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX);
+      assertThat(work.isShort()).isFalse();
+    }
+  }
+
+  @Test
   void work_borrowsWhatTheDataDoesNotUse_untilThatGrows() {
     keys = 100 * MB;
     Reservation query = work.reservation(Part.QUERIES);

@@ -178,7 +178,7 @@ public final class DumpCommands {
               Bytes.getShort(request.bytes(3), end),
               new ValueBuilder(draft, draft.partition(), draft.entry())
                   .limitObjects(MemoryCheck.valueBytesMax(request)))
-          .readValue();
+          .readValueWithElementsUpTo(request.elementLengthMax());
     } catch (RdbFormatException corrupt) {
       LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());
       throw new CommandError("ERR Bad data format");

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.encoding.Listpack;
 import io.hydrion.persistence.rdb.encoding.PackedInput;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -52,7 +53,19 @@ public final class RdbReader {
    * @throws RdbFormatException when the value is invalid or empty
    */
   public void readValue() {
+    readValueWithElementsUpTo(Long.MAX_VALUE);
+  }
+
+  /**
+   * As {@link #readValue()}.
+   *
+   * @throws NoMemoryException when an element of a collection has more bytes than this
+   */
+  public void readValueWithElementsUpTo(long elementBytes) {
     int type = in.u8();
+    if (type != RdbType.STRING && type != RdbType.MODULE_2) {
+      in.limitStrings(elementBytes);
+    }
     if (!readValue(type)) {
       throw new RdbFormatException("an empty value");
     }

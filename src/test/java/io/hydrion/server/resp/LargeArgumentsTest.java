@@ -278,6 +278,13 @@ class LargeArgumentsTest {
           .as(command)
           .isEqualTo(NO_MEMORY);
     }
+    client.call("CONFIG", "SET", "work-memory", "16mb");
+    client.call("RPUSH", "k", element);
+    String dump = client.call("DUMP", "k");
+    String payload = dump.substring(dump.indexOf('\n') + 1, dump.length() - 2);
+    client.call("DEL", "k");
+    client.call("CONFIG", "SET", "work-memory", "8mb");
+    assertThat(client.call("RESTORE", "k", "0", payload)).isEqualTo(NO_MEMORY);
     assertThat(client.call("SET", "k", element.repeat(3))).isEqualTo(NO_MEMORY);
     assertThat(client.call("SET", "k", element)).isEqualTo(OK);
   }

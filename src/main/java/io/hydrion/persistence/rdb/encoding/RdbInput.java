@@ -44,6 +44,7 @@ public final class RdbInput {
   private final Disk.@Nullable Input file;
   private final boolean verifiesChecksum;
   private final int window;
+  private long stringMax = Long.MAX_VALUE;
   private byte[] a;
   private int end;
   private int at;
@@ -326,6 +327,17 @@ public final class RdbInput {
     return isRead;
   }
 
+  /** Refuses longer strings from now on, with a {@link NoMemoryException}. */
+  public void limitStrings(long bytes) {
+    stringMax = bytes;
+  }
+
+  private void checkLength(long length) {
+    if (length > stringMax) {
+      throw NoMemoryException.forWork(length);
+    }
+  }
+
   /** Empties a string, unless it is held. */
   private boolean takeBack(RdbString s) {
     for (int i = 0; i < holds; i++) {
@@ -348,6 +360,7 @@ public final class RdbInput {
       }
       if (to == null) {
         int from = skip(n);
+        checkLength(n);
         s.set(a, from, (int) n);
       }
       return to == null;
@@ -446,6 +459,7 @@ public final class RdbInput {
       expandInPieces(n, to);
       return false;
     }
+    checkLength(expanded);
     byte[] out = s.room((int) expanded);
     if (out == null) {
       out = Heap.tryBytes((int) expanded);
