@@ -157,7 +157,7 @@ class FullCachePersistenceTest extends FullCacheFixture {
     start(
         true,
         "--maxmemory 100% --maxmemory-policy allkeys-random --busy-reply-threshold 0"
-            + " --enable-debug-command yes");
+            + " --enable-debug-command yes --work-memory 80mb");
     write(220 * MB, 10_000);
     try (Hydrion replica = startReplica()) {
       for (int round = 0; round < 3; round++) {

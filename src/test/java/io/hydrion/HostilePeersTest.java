@@ -273,7 +273,7 @@ class HostilePeersTest extends HostilePeersFixture {
     command("EVENT.SNAPSHOT SAVE e 0", data);
     long keys = client.dbSize();
     askWithoutReading(request, 40);
-    await().until(() -> info("evicted_clients") > 1);
+    assertClientsAreClosed();
     for (Socket socket : sockets) {
       socket.close();
     }

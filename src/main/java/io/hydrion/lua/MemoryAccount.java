@@ -147,7 +147,9 @@ final class MemoryAccount {
     // next.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - forgiven + bytes <= shared.limit()
-        && (isWithinMargin || (shared.available() + forgiven >= 0 && Heap.fits(shared.claimed())));
+        && (isWithinMargin
+            || (shared.available() + forgiven >= 0
+                && Heap.fits(2 * shared.claimed(), shared.claimed())));
   }
 
   private void claim(long bytes) {

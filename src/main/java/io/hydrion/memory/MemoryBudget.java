@@ -132,7 +132,7 @@ public final class MemoryBudget implements AutoCloseable {
     this.total = total;
     work = new WorkMemory(this, clock);
     register(Part.RETAINED, slabs::retainedBytes);
-    slabs.setLimit(() -> total - withCollector(slabs.objectBytes()) - sampledData);
+    slabs.setLimit(() -> total - slabs.objectBytes() - collectorBytes() - sampledData);
     setLimits(0, 0);
   }
 
@@ -262,11 +262,12 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   private long machineLimit() {
-    return capacity - lentBytes - slabs.objectBytes() / 100 * COLLECTOR_PERCENT;
+    return capacity - lentBytes - collectorBytes();
   }
 
-  private static long withCollector(long objectBytes) {
-    return objectBytes / 100 * (100 + COLLECTOR_PERCENT);
+  /** What the collector needs beside the data on the heap. */
+  private long collectorBytes() {
+    return slabs.objectBytes() / 100 * COLLECTOR_PERCENT + slabs.paddingBytes();
   }
 
   /** The limit of the data: maxmemory, or less when the machine has less. */
@@ -275,7 +276,7 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   public boolean isWithinLimit() {
-    return slabs.activeBytes() + withCollector(slabs.objectBytes()) < safeBytes
+    return slabs.activeBytes() + slabs.objectBytes() + collectorBytes() < safeBytes
         || Math.max(EMPTY_BYTES, data()) <= limit() + restoreMargin();
   }
 

@@ -28,10 +28,16 @@ public final class SlabAllocator {
   /** A command that begins with this much free does not fail half-way, unless it is large. */
   private static final int HEADROOM = 2 << 20;
 
+  /** As G1 chooses it. An array of half a region or more takes whole ones. */
+  private static final long REGION_BYTES =
+      Math.clamp(
+          2 * Long.highestOneBit(Runtime.getRuntime().maxMemory() / 2048 - 1), 1 << 20, 32 << 20);
+
   private final @Nullable PageHeap pages;
   private final AtomicLong activeBytes = new AtomicLong();
   private final AtomicLong spanBytes = new AtomicLong();
   private final AtomicLong objectBytes = new AtomicLong();
+  private final AtomicLong paddingBytes = new AtomicLong();
   private final AtomicLong receivingBytes = new AtomicLong();
   private final AtomicLong retainedBytes = new AtomicLong();
   private final AtomicBoolean isPrefaulting = new AtomicBoolean();
@@ -117,6 +123,11 @@ public final class SlabAllocator {
     return value;
   }
 
+  /** What the collector leaves unused behind large spans on the heap. */
+  public long paddingBytes() {
+    return paddingBytes.get();
+  }
+
   /** What the values take that are Java objects. */
   public long objectBytes() {
     return objectBytes.get();
@@ -138,6 +149,7 @@ public final class SlabAllocator {
       activeBytes.addAndGet(-taken);
     } else {
       spanBytes.addAndGet(length);
+      paddingBytes.addAndGet(paddingOf(length));
     }
     if (left < HEADROOM) {
       isFull = true;
@@ -160,6 +172,11 @@ public final class SlabAllocator {
       case RETAINED -> retainedBytes.addAndGet(bytes);
       case DATA -> {}
     }
+  }
+
+  private long paddingOf(int length) {
+    long withHeader = (long) length + ARRAY_HEADER;
+    return pages != null || withHeader <= REGION_BYTES / 2 ? 0 : -withHeader & REGION_BYTES - 1;
   }
 
   private int takenBy(int length) {
@@ -213,6 +230,7 @@ public final class SlabAllocator {
     }
     span.setUse(Span.Use.DATA);
     spanBytes.addAndGet(-span.length());
+    paddingBytes.addAndGet(-paddingOf(span.length()));
     activeBytes.addAndGet(-takenBy(span.length()));
   }
 
