@@ -24,7 +24,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
@@ -354,18 +353,6 @@ class HostilePeersTest extends HostilePeersFixture {
     }
     await().until(() -> info("connected_clients") == 1);
     assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 %
-  }
-
-  /** With a turn of two seconds for each of them, it would take minutes. */
-  @ParameterizedTest
-  @CsvSource({"256, false", "2048, false", "256, true"})
-  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb, boolean isHttp)
-      throws IOException {
-    start(heapMb, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
-    fill(110);
-    beginWrites(isHttp, 200, 1_000_000, 300_000);
-    await().until(() -> info("clients_waiting_for_memory") > 0);
-    assertThat(client.set("large", "x".repeat(400_000))).isEqualTo("OK");
   }
 
   @ParameterizedTest

@@ -59,8 +59,7 @@ public final class WorkMemory {
   private long tickets;
 
   /** What those requests have been granted. */
-  @GuardedBy("this")
-  private long admittedBytes;
+  private final AtomicLong admitted = new AtomicLong();
 
   /** When the queue has last moved, by the monotonic clock. */
   @GuardedBy("this")
@@ -137,6 +136,11 @@ public final class WorkMemory {
     }
   }
 
+  /** What the requests that have not ended have been granted. */
+  public long admittedBytes() {
+    return admitted.get();
+  }
+
   /** How many requests wait. */
   public int waiting() {
     return waiting;
@@ -172,9 +176,9 @@ public final class WorkMemory {
     boolean isOldest = request == requests.first() && reservedBytes(Part.WAITING) < wanted / 4;
     boolean fits =
         used() + wanted <= (isOldest ? most : most / 2)
-            && (request == requests.first() || admittedBytes + wanted <= most / 4);
+            && (request == requests.first() || admitted.get() + wanted <= most / 4);
     if (fits) {
-      admittedBytes += wanted;
+      admitted.addAndGet(wanted);
       request.heldBytes += wanted;
       request.granted.add(request.wantedBytes);
       movedAtMillis = clock.monotonicMillis();
@@ -244,7 +248,7 @@ public final class WorkMemory {
           requests.remove(this);
           waiters.remove(this);
           waiting = waiters.size();
-          admittedBytes -= heldBytes;
+          admitted.addAndGet(-heldBytes);
           heldBytes = 0;
           ticket = 0;
         }

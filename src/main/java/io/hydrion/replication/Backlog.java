@@ -90,14 +90,6 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     Block(byte[] array) {
       this(ByteBuffer.wrap(array), null);
     }
-
-    void release() {
-      if (span == null) {
-        BufferPool.release(bytes.array()); // it has grown old, where garbage would pile up
-      } else {
-        span.release();
-      }
-    }
   }
 
   private final Runnable onBytes;
@@ -118,6 +110,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** The block that is being filled; null: the next byte starts one. */
   @GuardedBy("this")
   private byte @Nullable [] last;
+
+  /** How many blocks are in spans. */
+  @GuardedBy("this")
+  private int sharedBlocks;
 
   /** Retained blocks before this one are on disk. */
   @GuardedBy("this")
@@ -178,8 +174,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         return;
       }
       dropReader(Long.MAX_VALUE);
-      blocks.values().forEach(Block::release);
-      blocks.clear();
+      for (long number : List.copyOf(blocks.keySet())) {
+        removeBlock(number);
+      }
       last = null;
       first = offset;
       end = offset;
@@ -223,6 +220,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       int n = Math.min(piece.remaining(), BLOCK - at);
       if (span != null && at == 0 && piece.remaining() - BLOCK >= size && !isClosed) {
         addBlock(new Block(piece.slice(piece.position(), BLOCK), span.retain()));
+        sharedBlocks++;
         piece.position(piece.position() + BLOCK);
       } else {
         piece.get(blockAt(at), at, n);
@@ -270,15 +268,19 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
     byte[] copy = BufferPool.take(BLOCK);
     block.bytes.get(0, copy, 0, BLOCK);
+    removeBlock(number);
     blocks.put(number, new Block(copy));
-    block.release();
     return copy;
   }
 
   @GuardedBy("this")
   private void removeBlock(long number) {
-    if (blocks.remove(number) instanceof Block block) {
-      block.release();
+    Block block = blocks.remove(number);
+    if (block != null && block.span != null) {
+      sharedBlocks--;
+      block.span.release();
+    } else if (block != null) {
+      BufferPool.release(block.bytes.array()); // it has grown old, where garbage would pile up
     }
   }
 
@@ -433,9 +435,14 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return end - first();
   }
 
-  /** The memory in use, in bytes. */
+  /** The bytes of the blocks in memory. */
   synchronized long memory() {
     return (long) blocks.size() * BLOCK;
+  }
+
+  /** The same without those in spans, which count as the store's. */
+  synchronized long ownMemory() {
+    return memory() - (long) sharedBlocks * BLOCK;
   }
 
   // ---- on disk

@@ -132,7 +132,7 @@ public final class ReplicationHistory {
   /** The memory used by the backlog, including data that replicas still need, in bytes. */
   public long memory() {
     Backlog current = backlog;
-    return current == null ? 0 : current.memory();
+    return current == null ? 0 : current.ownMemory();
   }
 
   /** The latest part of the stream; null before there was a replica or a primary. */

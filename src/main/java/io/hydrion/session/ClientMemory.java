@@ -150,7 +150,7 @@ public final class ClientMemory {
     }
     long now = total.get();
     boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
-    if (excess() > 0 || (mayHelp && now > wantedLimit())) {
+    if (excess(0) > 0 || (mayHelp && now > wantedLimit())) {
       closeLargest();
     } else if (before - now >= WorkMemory.LARGE_BYTES) {
       work.admitWaiting();
@@ -158,11 +158,21 @@ public final class ClientMemory {
   }
 
   /**
-   * How much clients have to give up. They may keep a quarter of work-memory, whoever has the rest.
+   * How much clients have to give up. Besides the requests that have been admitted, they may keep a
+   * third of work-memory, whoever has the rest.
+   *
+   * @param retainedBytes what deleted values take that their replies refer to
    */
-  private long excess() {
-    long beyondShare = total.get() + budget.bytes(Part.RETAINED) - work.limit() / 4;
-    return beyondShare <= 0 ? 0 : Math.min(beyondShare, work.excess());
+  private long excess(long retainedBytes) {
+    long beyondShare = total.get() + retainedBytes - work.limit() / 3;
+    return beyondShare <= 0
+        ? 0
+        : Math.min(beyondShare - Math.min(work.admittedBytes(), work.limit() / 2), work.excess());
+  }
+
+  /** What a client's replies refer to in the store. */
+  private static long referencedBytes(Session session) {
+    return Math.max(0, session.output().pendingBytes() - session.output().chargedBytes());
   }
 
   /**
@@ -175,7 +185,7 @@ public final class ClientMemory {
       holders().forEach(session -> closeIfStalled(session, next));
     }
     progress = next;
-    if (excess() > 0) {
+    if (excess(budget.bytes(Part.RETAINED)) > 0) {
       closeLargest();
     }
   }
@@ -296,17 +306,20 @@ public final class ClientMemory {
         total.get() - wanted,
         each -> each.isNoEvict() || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
         each -> "");
-    // A reply that refers to a stored value keeps it alive once it has been deleted.
-    boolean retains = budget.bytes(Part.RETAINED) > total.get();
+    // A reply keeps a deleted value alive. So do the log, snapshots and the backlog, within their
+    // own limits.
+    long retained =
+        Math.min(
+            budget.bytes(Part.RETAINED), holders().mapToLong(ClientMemory::referencedBytes).sum());
     // A request that has been admitted, and is arriving, is not at fault.
     evict(
-        excess(),
+        excess(retained),
         each ->
             each.heldBytes.get()
                 - (each.buffers().awaitsInput ? each.buffers().queryCapacity : 0)
-                + (retains ? each.output().pendingBytes() - each.output().chargedBytes() : 0),
+                + (retained > 0 ? referencedBytes(each) : 0),
         Session::user);
-    evict(excess() - budget.bytes(Part.RETAINED), each -> each.heldBytes.get(), Session::user);
+    evict(excess(0), each -> each.heldBytes.get(), Session::user);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
