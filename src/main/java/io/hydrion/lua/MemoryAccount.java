@@ -134,10 +134,7 @@ final class MemoryAccount {
     throw LuaError.outOfMemory();
   }
 
-  /**
-   * Programs leave as much free as they hold together. The JVM's figure of free memory includes the
-   * gaps between large strings, and what other threads are just about to allocate.
-   */
+  /** Whether it fits beside what all programs hold. */
   private boolean fits(long bytes) {
     if (sentinel.refersTo(null)) {
       review();
@@ -147,9 +144,7 @@ final class MemoryAccount {
     // next.
     boolean isWithinMargin = bytes < SMALL && shared.claimed() <= WITHIN_MARGIN;
     return survived - forgiven + bytes <= shared.limit()
-        && (isWithinMargin
-            || (shared.available() + forgiven >= 0
-                && Heap.fits(2 * shared.claimed(), shared.claimed())));
+        && (isWithinMargin || (shared.available() + forgiven >= 0 && Heap.fits(shared.claimed())));
   }
 
   private void claim(long bytes) {

@@ -224,10 +224,15 @@ public final class MemoryBudget implements AutoCloseable {
     return workLimit;
   }
 
-  /** What work may borrow; negative when the data takes more than the machine has for it. */
+  /**
+   * What work may borrow; negative when the data takes more than the machine has for it. Work is
+   * mostly on the heap, where it needs room to grow and for its garbage: it gets half of what is
+   * free.
+   */
   long unusedByData() {
     long data = data();
-    return Math.min(Math.max(0, wantedLimit() - data), machineLimit() + lentBytes - data);
+    long free = machineLimit() + lentBytes - data;
+    return Math.min(Math.max(0, wantedLimit() - data), Math.min(free, free / 2));
   }
 
   /** The largest part of the data besides the keys, if those parts take half of the limit. */

@@ -84,10 +84,10 @@ class WorkMemoryTest {
 
   @Test
   void work_borrowsWhatTheDataDoesNotUse_untilThatGrows() {
-    keys = 100 * MB;
+    keys = 200 * MB;
     Reservation query = work.reservation(Part.QUERIES);
-    assertThat(query.tryGrow(470 * MB)).isTrue();
-    keys = 150 * MB;
+    assertThat(query.tryGrow(370 * MB)).isTrue();
+    keys = 250 * MB;
     assertThat(query.tryGrow(1)).isFalse();
     assertThat(work.excess()).isEqualTo(40 * MB);
   }
