@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
@@ -58,8 +59,17 @@ public final class ClientMemory {
 
   private record Holder(Session session, long bytes) {}
 
-  /** What a client had received, and had left to read, when it last made progress. */
-  private record Progress(long receivedBytes, long unsentBytes, long atMillis) {}
+  /** A longer time between two checks was the server's delay, and counts as this much. */
+  private static final long GAP_MILLIS_MAX = 500;
+
+  /**
+   * What a client had received, and had left to read, when it last made progress.
+   *
+   * @param stalledMillis for how long since then its thread has been free to serve it
+   * @param ping has been sent to that thread
+   */
+  private record Progress(
+      long receivedBytes, long unsentBytes, long stalledMillis, Future<?> ping) {}
 
   private final Clock clock;
   private final Settings settings;
@@ -70,6 +80,8 @@ public final class ClientMemory {
 
   /** Of the clients that have held memory since it has become short; guarded by this. */
   private Map<Session, Progress> progress = Map.of();
+
+  private long checkedMillis;
 
   /** Stand for connections that hold memory besides that of their clients. */
   private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
@@ -181,8 +193,11 @@ public final class ClientMemory {
    */
   public synchronized void closeIfShort() {
     Map<Session, Progress> next = new HashMap<>();
+    long now = clock.monotonicMillis();
+    long passed = Math.min(now - checkedMillis, GAP_MILLIS_MAX);
+    checkedMillis = now;
     if (work.isShort()) {
-      holders().forEach(session -> closeIfStalled(session, next));
+      holders().forEach(session -> closeIfStalled(session, passed, next));
     }
     progress = next;
     if (excess(budget.bytes(Part.RETAINED)) > 0) {
@@ -190,20 +205,32 @@ public final class ClientMemory {
     }
   }
 
-  private void closeIfStalled(Session session, Map<Session, Progress> next) {
+  private void closeIfStalled(Session session, long passedMillis, Map<Session, Progress> next) {
     count(session);
     long unsent = session.output().pendingBytes();
     boolean isToSend = session.buffers().awaitsInput && session.halt() == Session.Halt.NONE;
     if (session.peer() != Session.Peer.CLIENT || !(isToSend || unsent >= WorkMemory.LARGE_BYTES)) {
       return;
     }
-    Progress now = new Progress(session.buffers().receivedBytes, unsent, clock.monotonicMillis());
-    Progress last = progress.getOrDefault(session, now);
-    long moved = now.receivedBytes - last.receivedBytes + Math.abs(unsent - last.unsentBytes);
-    if (moved < WorkMemory.LARGE_BYTES && now.atMillis - last.atMillis >= STALL_MILLIS) {
+    long received = session.buffers().receivedBytes;
+    Progress last = progress.get(session);
+    if (last != null && !last.ping.isDone()) {
+      next.put(
+          session, last); // its thread waits, as for a slow disk, which is not the client's fault
+    } else if (last == null
+        || received - last.receivedBytes + Math.abs(unsent - last.unsentBytes)
+            >= WorkMemory.LARGE_BYTES) {
+      next.put(session, new Progress(received, unsent, 0, session.output().ping()));
+    } else if (last.stalledMillis + passedMillis >= STALL_MILLIS) {
       evict(session);
     } else {
-      next.put(session, moved < WorkMemory.LARGE_BYTES ? last : now);
+      next.put(
+          session,
+          new Progress(
+              last.receivedBytes,
+              last.unsentBytes,
+              last.stalledMillis + passedMillis,
+              session.output().ping()));
     }
   }
 

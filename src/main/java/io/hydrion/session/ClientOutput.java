@@ -2,7 +2,9 @@ package io.hydrion.session;
 
 import io.hydrion.memory.OwnedBytes;
 import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +54,11 @@ public interface ClientOutput {
    * for ever new ones. Called by the thread that runs the client's commands.
    */
   default void flushAfter(CompletionStage<?> task) {}
+
+  /** Completes once the connection's thread has had time for it. */
+  default Future<?> ping() {
+    return CompletableFuture.runAsync(() -> {}, this::execute);
+  }
 
   /** Sends the first bytes of an array that the caller will reuse. */
   default void sendFullSync(byte[] bytes, int length) {

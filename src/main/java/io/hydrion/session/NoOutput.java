@@ -1,5 +1,8 @@
 package io.hydrion.session;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+
 /** The output of the server's own session, which has no connection. */
 public class NoOutput implements ClientOutput {
   @Override
@@ -18,4 +21,9 @@ public class NoOutput implements ClientOutput {
 
   @Override
   public void execute(Runnable task) {}
+
+  @Override
+  public Future<?> ping() {
+    return CompletableFuture.completedFuture(null);
+  }
 }

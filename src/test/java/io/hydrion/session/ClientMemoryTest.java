@@ -13,6 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -41,6 +43,7 @@ class ClientMemoryTest {
         new Session(engine.context().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
     volatile long pending;
     boolean closed;
+    Executor thread = Runnable::run;
 
     Client(long pending) {
       this.pending = pending;
@@ -66,7 +69,9 @@ class ClientMemoryTest {
     }
 
     @Override
-    public void execute(Runnable task) {}
+    public void execute(Runnable task) {
+      thread.execute(task);
+    }
   }
 
   private void limit(String value) {
@@ -98,9 +103,31 @@ class ClientMemoryTest {
     admission.end();
   }
 
+  @Test
+  void client_isNotBlamed_forAThreadThatWaits() {
+    limitWork(10 * MB);
+    Client client = new Client(8 * MB);
+    List<Runnable> waiting = new CopyOnWriteArrayList<>();
+    client.thread = waiting::add;
+    var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
+    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+
+    pass(2 * ClientMemory.STALL_MILLIS);
+    waiting.forEach(Runnable::run);
+    clock.advanceMillis(ClientMemory.STALL_MILLIS); // the checks have waited too
+    pass(0);
+
+    assertThat(client.closed).isFalse();
+    admission.end();
+  }
+
   private void pass(long millis) {
-    clock.advanceMillis(millis);
-    memory.closeIfShort();
+    long left = millis;
+    do {
+      clock.advanceMillis(Math.min(left, 100));
+      memory.closeIfShort();
+      left -= 100;
+    } while (left > 0);
   }
 
   @Test
