@@ -1,45 +1,65 @@
-# docker compose up -d --wait && redis-cli -u "redis://$(docker compose port hydrion 6380)" ping
-# docker compose up -d --wait --scale hydrion=6
+# docker compose up -d --wait && redis-cli ping      three shards, each with a replica; the console is on port 9080
+# docker compose up -d --wait --scale node=7         eight servers: the new ones get their share of the slots
+# SERVERS=3 docker compose up -d --wait --scale node=2      a new cluster of fewer than six
 #
-# One server or many: they find each other. Any of them serves any client. Docker picks their ports
-# from the ranges below, not always from the start: `docker compose ps` shows them.
-# CLUSTER=no starts a server that is no cluster, with databases and commands over any keys.
+# docker compose up -d --wait single    one server that is no cluster, with databases and transactions over any keys
+# docker compose up -d --wait gpu       the same with the GPU; it needs NVIDIA's Container Toolkit
 #
-# docker compose up -d --wait gpu   starts a single server with the GPU instead; it needs NVIDIA's Container Toolkit.
+# The services name no image, so Compose builds them, and pulls none.
+x-server: &server
+  build: .
+  healthcheck:
+    test: ["CMD", "/opt/hydrion/healthcheck"]
+    interval: 2s
+    timeout: 5s
+    retries: 5
+    start_period: 120s
+  stop_grace_period: 30s
+  restart: unless-stopped
+
+x-node: &node
+  <<: *server
+  entrypoint: ["/opt/hydrion/node", "/data"]
+  command: ["/etc/hydrion/cluster.conf"]
+  environment:
+    HYDRION_CLUSTER_ENABLED: "yes"
+    HYDRION_CLUSTER_BOOTSTRAP_EXPECT: ${SERVERS:-6}
+    HYDRION_CLUSTER_SECRET: ${CLUSTER_SECRET:-}
+    HYDRION_HTTP_BIND: "*"
+    HYDRION_HTTP_ALLOWED_HOSTS: hydrion node # the names by which other containers reach them
+  volumes:
+    - ./conf/cluster.conf:/etc/hydrion/cluster.conf:ro
+    - data:/data
+
 services:
+  # A node like the others, whose ports are published. It passes commands on to them.
   hydrion:
-    build: .
-    image: hydrion
-    entrypoint: ["/opt/hydrion/node", "/data"]
-    command: ["/etc/hydrion/cluster.conf"]
-    environment:
-      HYDRION_CLUSTER_ENABLED: ${CLUSTER:-yes}
-      HYDRION_CLUSTER_SECRET: ${CLUSTER_SECRET:-}
-      HYDRION_HTTP_BIND: "*"
-      HYDRION_HTTP_ALLOWED_HOSTS: hydrion # the name by which other containers reach it
+    <<: *node
     ports:
-      - "127.0.0.1:6379-6478:6380" # the proxy port, for any client
-      - "127.0.0.1:9080-9179:9080"
+      - "127.0.0.1:6379:6380" # the proxy port, for any client
+      - "127.0.0.1:9080:9080"
+
+  node:
+    <<: *node
+    deploy:
+      replicas: 5
+
+  single:
+    <<: *server
+    profiles: [single]
+    ports:
+      - "127.0.0.1:6379:6379"
+      - "127.0.0.1:9080:9080"
     volumes:
-      - ./conf/cluster.conf:/etc/hydrion/cluster.conf:ro
-      - data:/data
-    healthcheck: &healthcheck
-      test: ["CMD", "/opt/hydrion/healthcheck"]
-      interval: 5s
-      timeout: 3s
-      retries: 3
-      start_period: 120s
-      start_interval: 1s
-    stop_grace_period: 30s
-    restart: unless-stopped
+      - single-data:/data
 
   gpu:
+    <<: *server
     profiles: [gpu]
     build:
       context: .
       args:
         KERNELS: cuda
-    image: hydrion:gpu
     ports:
       - "127.0.0.1:6379:6379"
       - "127.0.0.1:9080:9080"
@@ -52,10 +72,8 @@ services:
             - driver: nvidia
               count: 1
               capabilities: [gpu]
-    healthcheck: *healthcheck
-    stop_grace_period: 30s
-    restart: unless-stopped
 
 volumes:
   data:
+  single-data:
   gpu-data:

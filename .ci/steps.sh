@@ -37,7 +37,7 @@ once() {
 install_programs() {
   local missing=() package as_root=()
   for package in redis-server redis-tools tcl tcl-tls openssl dpkg-dev shellcheck lua5.1 g++ libfaketime nftables \
-    iproute2 procps python3 chromium chromium-driver curl prometheus; do
+    iproute2 procps python3 python3-yaml e2fsprogs chromium chromium-driver curl prometheus; do
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
   done
   if [ ${#missing[@]} -gt 0 ]; then

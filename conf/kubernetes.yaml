@@ -1,5 +1,6 @@
 # A cluster of six servers: three that have slots, and a replica of each.
 #
+#   docker build -t localhost/hydrion:0.1.0 .           # load it into your nodes, or push it and change the name below
 #   kubectl create secret generic hydrion --from-literal=password=... --from-literal=secret=...
 #   kubectl apply -f conf/kubernetes.yaml
 #   kubectl scale statefulset hydrion --replicas=8      # the new ones get their share of the slots
@@ -55,6 +56,7 @@ spec:
       labels: {app: hydrion}
     spec:
       terminationGracePeriodSeconds: 60
+      enableServiceLinks: false # variables such as HYDRION_ANY_PORT would pass for directives
       securityContext: {fsGroup: 999}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -62,9 +64,15 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: hydrion}
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: hydrion}
       containers:
         - name: hydrion
-          image: hydrion
+          image: localhost/hydrion:0.1.0
+          imagePullPolicy: IfNotPresent
           args:
             - server
             - --protected-mode
@@ -81,9 +89,13 @@ spec:
             - "yes"
             - --cluster-seeds
             - hydrion:6379
+            - --cluster-bootstrap-expect # as many as there are at first
+            - "6"
             - --cluster-proxy-port
             - "6380"
           env:
+            - name: HYDRION_CLUSTER_ZONE # a replica gets a primary on another machine
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: HYDRION_REQUIREPASS
               valueFrom: {secretKeyRef: {name: hydrion, key: password}}
             - name: HYDRION_CLUSTER_SECRET
@@ -93,13 +105,19 @@ spec:
             - {name: proxy, containerPort: 6380}
             - {name: http, containerPort: 9080}
             - {name: cluster, containerPort: 16379}
-          readinessProbe:
+          readinessProbe: # an update goes on to the next pod once this one is in sync
             exec: {command: [/opt/hydrion/healthcheck]}
             periodSeconds: 5
             timeoutSeconds: 3
-          livenessProbe:
+          startupProbe:
             tcpSocket: {port: resp}
-            initialDelaySeconds: 30
+            periodSeconds: 2
+            failureThreshold: 90
+          livenessProbe:
+            exec: {command: [/opt/hydrion/healthcheck, --live]}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

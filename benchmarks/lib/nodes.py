@@ -94,14 +94,15 @@ class Net:
 class Node:
     """A server process in a namespace."""
 
-    def __init__(self, net, number, command, args, copy_of=None):
+    def __init__(self, net, number, command, args, copy_of=None, starts=True):
         self.net, self.number, self.command, self.args = net, number, command, args
         self.dir = tempfile.mkdtemp(prefix=f"node{number}-")
         self.address = net.add(number)
         self.process = None
         if copy_of:
             copy_of.copy_files(self.dir)
-        self.start()
+        if starts:
+            self.start()
 
     def copy_files(self, to):
         """Copies the server's files while it stands still, as a snapshot of its disk would."""

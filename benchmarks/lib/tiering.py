@@ -3,6 +3,7 @@
 KVROCKS_CMD starts Kvrocks (default: kvrocks). It gets as much memory for its block cache and memtables as Hydrion
 has for the store and its tier together. Neither server keeps a log."""
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -135,13 +136,43 @@ def compression():
     return table(["values", "COMPRESSION", "bytes a key", "SET, µs", "GET, µs"], rows)
 
 
+def disk_space(limit, out):
+    """What a store with ENGINE disk and the append log takes while all of its keys are overwritten, again and again."""
+    keys, parts = 10 * limit * MIB // VALUE_BYTES, {"tier": "tier/**/*", "log": "appendonlydir/*", "snapshots": "*.rdb"}
+    args = ["--http-port", "0", "--appendonly", "yes", "--store", "default", "maxmemory", f"{limit}mb", "engine", "disk"]
+    dice, samples = random.Random(1), []
+    with Server("disk", commands()["hydrion"], None, args, is_redis=False) as server:
+        def size(pattern):
+            with contextlib.suppress(FileNotFoundError):
+                return sum(file.stat().st_size for file in pathlib.Path(server.dir).glob(pattern)) / keys / VALUE_BYTES
+            return size(pattern)
+
+        def sample():
+            samples.append({name: size(pattern) for name, pattern in parts.items()})
+
+        for batch in range(8 * keys // 2000):
+            numbers = range(batch * 2000, (batch + 1) * 2000)
+            pipe(server, (encode("SET", i if i < keys else dice.randrange(keys), dice.randbytes(VALUE_BYTES)) for i in numbers))
+            sample()
+        for _ in range(65): # past the default save point of a minute
+            time.sleep(1)
+            sample()
+    rows = [[name, *(f"{each[part]:.1f}" for part in parts), f"{sum(each.values()):.1f}"]
+            for name, each in (("at the peak", max(samples, key=lambda each: sum(each.values()))), ("at rest", samples[-1]))]
+    intro = f"{keys:,} values of {VALUE_BYTES} random bytes, written eight times. Sizes are multiples of the data."
+    report("Disk space of a store", [server], "\n\n".join([intro, table(["", *parts, "all"], rows)]), out)
+
+
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/tiering", description=__doc__)
     p.add_argument("--limit", type=int, default=100, help="the store's MAXMEMORY in MiB (100)")
     p.add_argument("--rounds", type=int, default=3)
     p.add_argument("--seconds", type=float, default=3, help="of each round (3)")
     p.add_argument("--out", default=True, help="write the report there (default: results/tiering.md)")
+    p.add_argument("--space", action="store_true", help="instead: the size of all files, with the log on")
     a = p.parse_args()
+    if a.space:
+        return disk_space(a.limit, a.out is not True and a.out)
     keys = 10 * a.limit * MIB // VALUE_BYTES
     with kvrocks(a.limit) as peer, hydrion("hybrid", a.limit) as hybrid, hydrion("disk", a.limit) as disk:
         servers, loads = [peer, hybrid, disk], []

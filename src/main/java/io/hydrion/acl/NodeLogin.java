@@ -2,6 +2,7 @@ package io.hydrion.acl;
 
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SECRET_ALTERNATE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.config.Settings;
@@ -9,6 +10,8 @@ import io.hydrion.util.Hmac;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One login of a node at the RESP port of another, in which both prove that they know {@code
@@ -26,21 +29,25 @@ public final class NodeLogin {
   private static final int NONCE_BYTES = 16;
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  private final String proof;
-  private final String confirmation;
+  private final String exchange;
+
+  /** This node's secret, and then the alternate one, if any. */
+  private final List<String> secrets;
 
   /**
    * @param address of the accepting node, as {@code host:port}
    */
   public NodeLogin(Settings settings, String address, String nonce, String challenge) {
-    byte[] key = ("hydrion login " + settings.get(CLUSTER_SECRET)).getBytes(UTF_8);
-    String exchange = String.join(" ", address, nonce, challenge);
-    proof = sign(key, "connect " + exchange);
-    confirmation = sign(key, "accept " + exchange);
+    exchange = String.join(" ", address, nonce, challenge);
+    String secret = settings.get(CLUSTER_SECRET);
+    String alternate = settings.get(CLUSTER_SECRET_ALTERNATE);
+    secrets = alternate.isEmpty() ? List.of(secret) : List.of(secret, alternate);
   }
 
-  private static String sign(byte[] key, String text) {
-    return HexFormat.of().formatHex(Hmac.sha256(key).doFinal(text.getBytes(UTF_8)));
+  private String sign(String secret, String role) {
+    byte[] key = ("hydrion login " + secret).getBytes(UTF_8);
+    return HexFormat.of()
+        .formatHex(Hmac.sha256(key).doFinal((role + ' ' + exchange).getBytes(UTF_8)));
   }
 
   /** Whether nodes log in this way; otherwise they need what clients need. */
@@ -56,14 +63,19 @@ public final class NodeLogin {
   }
 
   public String proof() {
-    return proof;
+    return sign(secrets.getFirst(), "connect");
   }
 
-  public boolean isProof(byte[] given) {
-    return MessageDigest.isEqual(given, proof.getBytes(UTF_8));
+  /** The accepting node's answer to a proof; null if that is wrong. */
+  public @Nullable String confirm(byte[] proof) {
+    return secrets.stream()
+        .filter(secret -> MessageDigest.isEqual(proof, sign(secret, "connect").getBytes(UTF_8)))
+        .map(secret -> sign(secret, "accept"))
+        .findFirst()
+        .orElse(null);
   }
 
   public String confirmation() {
-    return confirmation;
+    return sign(secrets.getFirst(), "accept");
   }
 }

@@ -28,6 +28,7 @@ public final class Backup {
    * snapshot. So if no node's view of the cluster has changed between asking the first and the
    * answer of the last, each slot was whole in the snapshot of its owner, whatever happens while
    * the files arrive. Events are read after the keys, so with events the slots must stay to the end.
+   * Moves are paused meanwhile; a failover or an operator can still change the slots.
    */
   private static final String USERS = "users.acl";
   private static final long PAUSE_MILLIS = 2000;
@@ -74,8 +75,8 @@ public final class Backup {
     ShardMap unused = source.map(); // a wrong address is not worth another attempt
     disk.createDirectory(folder);
     for (int attempt = 1; ; attempt++) {
-      try {
-        write();
+      try (MovePause pause = new MovePause(source, progress)) {
+        write(pause.begin());
         return;
       } catch (IOException e) {
         for (Path file; (file = written.poll()) != null; ) {
@@ -90,10 +91,9 @@ public final class Backup {
     }
   }
 
-  private void write() throws IOException {
+  private void write(ShardMap map) throws IOException {
     received.set(0);
     checked.set(0);
-    ShardMap map = source.map().requireServed();
     try (CommandRouter control = new CommandRouter(source, map);
         CommandRouter syncs = new CommandRouter(source, map)) {
       requireEncryption(control.primaries());

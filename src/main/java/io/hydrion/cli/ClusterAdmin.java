@@ -15,10 +15,13 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -132,7 +135,11 @@ public final class ClusterAdmin extends Tool {
         LockSupport.parkNanos(POLL_NANOS);
       }
     }
-    return status();
+    int status = status();
+    if (status != 0 && !forgets) {
+      out.println("To serve slots without a copy empty, run hydrion cluster recover --forget.");
+    }
+    return status;
   }
 
   /**
@@ -196,10 +203,11 @@ public final class ClusterAdmin extends Tool {
       nodes = members(any);
     }
     Map<String, Member> byId = new HashMap<>();
-    Map<String, @Nullable Details> details = new HashMap<>();
+    Map<String, @Nullable Details> details = Collections.synchronizedMap(new HashMap<>());
     nodes.forEach(member -> byId.put(member.id(), member));
-    for (Member member : nodes) {
-      details.put(member.id(), details(member, byId));
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      nodes.forEach(
+          member -> threads.execute(() -> details.put(member.id(), details(member, byId))));
     }
     List<List<String>> rows = new ArrayList<>();
     rows.add(List.of("node", "address", "role", "state", "slots", "keys", "lag", "moves"));
@@ -216,13 +224,15 @@ public final class ClusterAdmin extends Tool {
     print(rows);
     int down = Slots.COUNT;
     for (Member member : nodes) {
-      boolean refuses = details.get(member.id()) instanceof Details own && !isUp(own.info);
-      down -= member.hasFailed() || refuses ? 0 : member.slots().cardinality();
+      boolean serves = details.get(member.id()) instanceof Details own && isUp(own.info);
+      down -= serves && !member.hasFailed() ? member.slots().cardinality() : 0;
     }
     out.println(
-        !isUp(info)
-            ? "The cluster is down."
-            : down > 0 ? down + " slots are down." : "All slots are served.");
+        !hasLeader(info)
+            ? describeMinority(nodes, details)
+            : !isUp(info)
+                ? "The cluster is down."
+                : down > 0 ? down + " slots are down." : "All slots are served.");
     printHealth(info, byId);
     problems.forEach(out::println);
     for (Member member : nodes) {
@@ -231,6 +241,25 @@ public final class ClusterAdmin extends Tool {
       }
     }
     return isUp(info) && down == 0 ? 0 : 1;
+  }
+
+  /** What a node without a leader cannot know itself. */
+  private static String describeMinority(
+      List<Member> nodes, Map<String, @Nullable Details> details) {
+    for (Member member : nodes) {
+      if (details.get(member.id()) instanceof Details other && hasLeader(other.info)) {
+        return "This node is cut off from the majority, which has a leader. Ask %s for the status."
+            .formatted(member.address());
+      }
+    }
+    return nodes.stream().allMatch(member -> details.get(member.id()) != null)
+        ? "The cluster is down."
+        : "This node is in a minority, and does not serve. The nodes that give no answer may be"
+            + " serving.";
+  }
+
+  private static boolean hasLeader(Map<String, String> info) {
+    return isUp(info) || !info.getOrDefault("cluster_leader", "").isEmpty();
   }
 
   private static boolean isUp(Map<String, String> info) {

@@ -1,12 +1,17 @@
 package io.hydrion.cli;
 
+import io.hydrion.config.Config;
+import io.hydrion.engine.Server;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -106,6 +111,10 @@ final class Training {
             () -> {
               try {
                 exercise(port, httpPort, isNode);
+                if (isNode) {
+                  addNodes(port, busPort, folder);
+                }
+                exchange(port, "SHUTDOWN\r\n");
               } catch (IOException e) {
                 out.println("The training has failed: " + e);
                 Runtime.getRuntime().halt(1);
@@ -138,7 +147,28 @@ final class Training {
             + writes
             + "INFO everything\r\nFLUSHALL\r\nQUIT\r\n");
     await(httpPort, HTTP, "result");
-    exchange(port, "SHUTDOWN\r\n");
+  }
+
+  /** Most of what a new cluster does first takes several nodes: gossip, votes and a full sync. */
+  private static void addNodes(int port, int busPort, Path folder) throws IOException {
+    for (String name : List.of("second", "third")) { // they end with the process
+      Config config =
+          Config.builder()
+              .port(0)
+              .bind("127.0.0.1")
+              .set("dir", Files.createDirectory(folder.resolve(name)).toString())
+              .set("cluster-enabled", "yes")
+              .set("cluster-node-timeout", "3000")
+              .set("cluster-secret", folder.toString())
+              .set("cluster-seeds", "127.0.0.1:" + port + "@" + busPort)
+              .build();
+      var unused =
+          Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), null);
+    }
+    await(
+        port,
+        "CLUSTER INFO\r\nQUIT\r\n",
+        "cluster_quorum_tolerance:1\r\ncluster_shard_tolerance:2");
   }
 
   private static void await(int port, String request, String wanted) throws IOException {

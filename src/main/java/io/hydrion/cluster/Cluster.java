@@ -6,8 +6,11 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_TLS_PORT;
+import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
 import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import static io.hydrion.config.Directives.PORT;
@@ -29,6 +32,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.BlockedClient;
 import io.hydrion.session.DatabaseKey;
@@ -46,6 +50,7 @@ import java.io.IOException;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -66,6 +71,9 @@ public final class Cluster implements AutoCloseable {
 
   /** The error while slots are not served, or no majority agrees. */
   public static final String DOWN = "CLUSTERDOWN The cluster is down";
+
+  /** The error of a replica that lacks its primary's data. */
+  static final String NOT_SYNCED = "LOADING This replica is not in sync with its primary";
 
   /** How long a change may take to be agreed on. */
   private static final long CHANGE_SECONDS_MAX = 10;
@@ -89,6 +97,8 @@ public final class Cluster implements AutoCloseable {
   private final Replication replication;
   private final Pause pause;
   private final Proxy proxy;
+  private final Announcement announcement;
+  private final ServiceLog log;
 
   /** Keeps changes of role in the order of the topologies. Taken before this object's lock. */
   private final Object roleLock = new Object();
@@ -105,7 +115,7 @@ public final class Cluster implements AutoCloseable {
   /** Changed by the thread that hands slots over. Guarded by this. */
   private BitSet held = new BitSet();
 
-  private volatile CompletableFuture<Topology> announcement =
+  private volatile CompletableFuture<Topology> announcing =
       CompletableFuture.completedFuture(Topology.EMPTY);
   private volatile NodeInfo announced;
   private volatile String id;
@@ -127,6 +137,7 @@ public final class Cluster implements AutoCloseable {
   public Cluster(
       String id,
       MetadataQuorum quorum,
+      Announcement announcement,
       ServerContext context,
       CommandExecutor executor,
       Sessions sessions,
@@ -143,7 +154,9 @@ public final class Cluster implements AutoCloseable {
     this.pause = pause;
     this.timers = timers;
     settings = context.settings();
-    announced = Announcement.of(settings);
+    this.announcement = announcement;
+    announced = announcement.info();
+    log = new ServiceLog(this, context.clock());
     pubSub = context.pubSub();
     proxy = new Proxy(this, context, timers, transport);
     stores = new ClusterStores(this, context, executor);
@@ -151,7 +164,7 @@ public final class Cluster implements AutoCloseable {
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
-    inSync = new InSyncReplicas(context, replication, view);
+    inSync = new InSyncReplicas(context, replication, timers, view);
     replication.ackTracker().setInSync(inSync::offset);
     replication.setMayTakeOver(this::mayTakeOver);
     // A lease may come while the files load, before the node has taken its role.
@@ -159,6 +172,13 @@ public final class Cluster implements AutoCloseable {
         .flags()
         .setAwaitsRole(() -> !hasJoined || (quorum.isStartingOrStopping() && !hasMajority()));
     executor.setInterceptor(interceptor);
+    boolean hasSecret = shared.isOn();
+    settings.onChange(
+        CLUSTER_SECRET,
+        changed ->
+            shared.isOn() == hasSecret
+                ? null
+                : "a secret can be changed, but adding or removing one needs a restart");
   }
 
   /** Announces the node, and follows the topology from now on. */
@@ -182,6 +202,7 @@ public final class Cluster implements AutoCloseable {
     hasJoined = true;
     timers.every(ClusterStores.CHECK_MILLIS, stores::check);
     timers.every(LEASE_CHECK_MILLIS, this::invalidateIfCutOff);
+    timers.every(LEASE_CHECK_MILLIS, log::check);
     stores.check();
   }
 
@@ -192,23 +213,23 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether the cluster has yet to accept a change of this node's address or hostname. */
   public boolean isAnnouncing() {
-    return !announcement.isDone();
+    return !announcing.isDone();
   }
 
   /** Waits briefly for that. Without a majority, the cluster accepts the change later. */
   public void awaitAnnouncement() {
     Topology known = view.topology();
     adopt(
-        announcement
+        announcing
             .exceptionally(failure -> known)
             .completeOnTimeout(known, ANNOUNCE_SECONDS_MAX, TimeUnit.SECONDS)
             .join());
   }
 
   private void announce() {
-    NodeInfo info = Announcement.of(settings);
+    NodeInfo info = announcement.info();
     announced = info;
-    announcement =
+    announcing =
         quorum
             .propose(new TopologyChange.Join(id, info))
             .whenComplete(
@@ -280,6 +301,7 @@ public final class Cluster implements AutoCloseable {
 
   /** The change that makes this replica the primary, with whatever data it has. */
   public TopologyChange forcedPromotion() {
+    expectSwitchover();
     return new TopologyChange.Promote(id, true, replication.history().offset());
   }
 
@@ -319,6 +341,36 @@ public final class Cluster implements AutoCloseable {
   /** Whether clients are served: enough slots are covered, and a majority of nodes agrees. */
   public boolean isUp() {
     return view.isUp() && hasMajority();
+  }
+
+  /**
+   * Why an orchestrator should neither send clients here nor count on this node, as an error reply;
+   * null: it is ready.
+   */
+  public @Nullable String unready() {
+    TopologyView current = view;
+    if (!isUp()) {
+      return DOWN;
+    } else if (!(current.self() instanceof Node self)) {
+      return "CLUSTERDOWN This node has left its cluster";
+    } else if (!self.isPrimary()) {
+      return isSynced() && quorum.isSynced(self) ? null : NOT_SYNCED;
+    }
+    boolean awaitsRole =
+        !current.topology().hasSlots(id)
+            && !settings.get(CLUSTER_SEEDS).isBlank()
+            && settings.get(CLUSTER_REBALANCE);
+    return awaitsRole ? "LOADING This node is waiting for its role" : null;
+  }
+
+  /** Whether this node, as a replica, has received the data of its shard. */
+  public boolean isSynced() {
+    return replication.isSynced();
+  }
+
+  /** Tells the log that the next change of role has been asked for. */
+  public void expectSwitchover() {
+    log.expectSwitchover();
   }
 
   /**
@@ -421,9 +473,7 @@ public final class Cluster implements AutoCloseable {
       id = nextId;
       adopt(quorum.topology());
       replication.lead();
-      return checked.hasLeft()
-          ? null
-          : change(new TopologyChange.Join(id, Announcement.of(settings)));
+      return checked.hasLeft() ? null : change(new TopologyChange.Join(id, announcement.info()));
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     } finally {
@@ -467,7 +517,7 @@ public final class Cluster implements AutoCloseable {
    */
   public @Nullable String setWeight(int weight) {
     settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
-    return change(new TopologyChange.Join(id, Announcement.of(settings)));
+    return change(new TopologyChange.Join(id, announcement.info()));
   }
 
   /** Whether a node has left recently. */
@@ -580,6 +630,9 @@ public final class Cluster implements AutoCloseable {
       }
       Topology newest = quorum.topology();
       next = newest.epoch() > 0 ? newest : known; // which may be of a former cluster
+      if (changesShard(view, next)) {
+        leaveShard(next);
+      }
       if (next.hasSlots(id)) {
         replication.lead(); // before commands are admitted, or they would get READONLY
       }
@@ -587,6 +640,7 @@ public final class Cluster implements AutoCloseable {
         before = view;
         BitSet gained = next.slots(id);
         gained.andNot(before.topology().slots(id));
+        replication.setCopied(gained, false);
         context.keyspace().hide(gained, false); // their import may hear of it only later
         view = new TopologyView(next, id, settings, held);
         inSync.adopt(view);
@@ -599,6 +653,7 @@ public final class Cluster implements AutoCloseable {
     Topology old = before.topology();
     invalidateMoved(before, next);
     TopologyAudit.record(context.audit(), old, next);
+    log.roleChanged(before, next);
     synchronized (forgotten) {
       for (Node node : old.nodes()) {
         if (next.node(node.id()) == null) {
@@ -619,6 +674,38 @@ public final class Cluster implements AutoCloseable {
     followLastSlot(old, next);
     redirectWaiting();
     endSubscriptions();
+  }
+
+  /** Whether this node and its primary are no longer in the same shard. */
+  private static boolean changesShard(TopologyView before, Topology next) {
+    if (!(before.self() instanceof Node old && next.node(old.id()) instanceof Node self)) {
+      return false;
+    } else if (old.primary() == null) {
+      return !self.isPrimary()
+          && !(before.topology().node(primaryOf(self)) instanceof Node heir
+              && old.id().equals(heir.primary()));
+    }
+    return !(next.node(old.primary()) instanceof Node former
+        && primaryOf(former).equals(primaryOf(self)));
+  }
+
+  private static String primaryOf(Node node) {
+    return Objects.requireNonNullElse(node.primary(), node.id());
+  }
+
+  /** A replica that has followed a working primary up to now has nothing that this lacks. */
+  private void leaveShard(Topology next) {
+    if (replication.link() instanceof PrimaryLink link
+        && link.isUp()
+        && view.self() instanceof Node old
+        && next.node(primaryOf(old)) instanceof Node primary
+        && primary.isPrimary()
+        && !primary.hasFailed()) {
+      BitSet all = new BitSet();
+      all.set(0, Slots.COUNT);
+      replication.setCopied(all, true);
+    }
+    replication.setUnsynced();
   }
 
   /** Keys that clients have cached may change elsewhere now, or have lost their latest writes. */
@@ -667,7 +754,9 @@ public final class Cluster implements AutoCloseable {
     Node leader = primary == null ? null : current.topology().node(primary);
     if (leader != null) {
       replication.replicaOfNode(
-          new Replication.NodePair(leader.id(), id), leader.info().host(), leader.info().port());
+          new Replication.NodePair(leader.id(), id + '@' + announced.address()),
+          leader.info().host(),
+          leader.info().port());
     } else if (self != null) {
       replication.lead();
     }

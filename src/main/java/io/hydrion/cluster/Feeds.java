@@ -1,7 +1,6 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
@@ -41,12 +40,12 @@ final class Feeds {
     void deliver(byte[] push);
 
     /** Messages of a node may have been lost. Repeated until its feed works, and once more then. */
-    default void missed(NodeInfo node) {}
+    default void missed(Node node) {}
   }
 
   /** The messages of one node. */
   private final class Feed {
-    final NodeInfo node;
+    final Node node;
     final long sinceMillis = now();
     ForwardingTransport.@Nullable Link link;
     long askedMillis;
@@ -57,7 +56,7 @@ final class Feeds {
     volatile boolean isAsking;
     volatile boolean isWorking;
 
-    Feed(NodeInfo node) {
+    Feed(Node node) {
       this.node = node;
     }
 
@@ -105,7 +104,7 @@ final class Feeds {
 
   // Guarded by this:
 
-  /** By address: a node that has been replaced has the same as its successor. */
+  /** By the id and the address of their nodes. */
   private Map<String, Feed> feeds = Map.of();
 
   private boolean isActive;
@@ -170,18 +169,14 @@ final class Feeds {
     TopologyView current = view.get();
     Map<String, Feed> next = new HashMap<>();
     for (Node node : current.topology().nodes()) {
-      if (!node.hasFailed()) {
-        next.computeIfAbsent(
-            node.info().address(),
-            key -> feeds.containsKey(key) ? feeds.get(key) : new Feed(node.info()));
+      if (!node.hasFailed() && !current.isSelf(node)) {
+        String key = node.id() + '@' + node.info().address();
+        next.put(key, feeds.containsKey(key) ? feeds.get(key) : new Feed(node));
       }
     }
-    if (current.self() instanceof Node self) {
-      next.remove(self.info().address());
-    }
     feeds.forEach(
-        (address, feed) -> {
-          if (!next.containsKey(address)) {
+        (key, feed) -> {
+          if (!next.containsKey(key)) {
             feed.close();
           }
         });

@@ -1,7 +1,6 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
@@ -114,7 +113,7 @@ final class Forwarder implements ClusterState.Forwarding {
   private final AtomicInteger ownUnblocks = new AtomicInteger();
 
   /** The connections on which the client is blocked. */
-  private final Map<ForwardingTransport.Link, NodeInfo> waits = new ConcurrentHashMap<>();
+  private final Map<ForwardingTransport.Link, Node> waits = new ConcurrentHashMap<>();
 
   /** The command on keys that the client is blocked in; null: none. */
   private volatile @Nullable Call blocked;
@@ -238,16 +237,16 @@ final class Forwarder implements ClusterState.Forwarding {
     int count = target == null ? call.count : call.count + 1;
     if (call.kind.isPooled()) {
       transport
-          .pooled(call.caller, to.info(), call.kind == Kind.BRIEF)
+          .pooled(call.caller, to, call.kind == Kind.BRIEF)
           .send(call.caller, topology.epoch(), commands, count, reply -> take(call, reply));
       if (isClosed) {
         close();
       }
       return;
     }
-    ForwardingTransport.Link link = transport.dedicated(call.caller, to.info());
+    ForwardingTransport.Link link = transport.dedicated(call.caller, to);
     if (call.kind == Kind.BLOCKING) {
-      waits.put(link, to.info());
+      waits.put(link, to);
       blocked = call;
       checkPermissions();
     }
@@ -341,11 +340,7 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** Sends a command to a node, whatever its slots. The client must wait for the reply. */
   void ask(
-      ForwardedClient caller,
-      NodeInfo node,
-      boolean mayBlock,
-      byte[] command,
-      Consumer<byte[]> then) {
+      ForwardedClient caller, Node node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
     Consumer<byte @Nullable []> answer = reply -> then.accept(reply == null ? UNREACHABLE : reply);
     if (!mayBlock) {
       // The other node may not know the client's store yet.
@@ -428,7 +423,7 @@ final class Forwarder implements ClusterState.Forwarding {
   @Override
   public CompletableFuture<byte[]> unblock(boolean withError) {
     CompletableFuture<byte[]> result = CompletableFuture.completedFuture(Bytes.of(":0\r\n"));
-    for (Map.Entry<ForwardingTransport.Link, NodeInfo> wait : List.copyOf(waits.entrySet())) {
+    for (Map.Entry<ForwardingTransport.Link, Node> wait : List.copyOf(waits.entrySet())) {
       String id = Long.toString(wait.getKey().clientId());
       byte[] command = RespWriter.command("CLIENT", "UNBLOCK", id, withError ? "ERROR" : "TIMEOUT");
       CompletableFuture<byte[]> reply = new CompletableFuture<>();

@@ -1,6 +1,6 @@
 package io.hydrion.cluster;
 
-import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.session.ClientOutput;
 import java.util.function.Consumer;
@@ -59,20 +59,20 @@ public interface ForwardingTransport {
    *
    * @param isBrief whether they take constant time; otherwise nobody else waits behind them
    */
-  Sender pooled(ForwardedClient caller, NodeInfo to, boolean isBrief);
+  Sender pooled(ForwardedClient caller, Node to, boolean isBrief);
 
   /** A connection that no other client uses. */
-  Link dedicated(ForwardedClient caller, NodeInfo to);
+  Link dedicated(ForwardedClient caller, Node to);
 
   /** The way for published messages, which keeps those of all clients in order. */
-  Sender forMessages(NodeInfo to);
+  Sender forMessages(Node to);
 
   /** A new connection in RESP3, whose push messages go to a consumer on an event loop. */
-  Link listen(NodeInfo to, Consumer<byte[]> pushes);
+  Link listen(Node to, Consumer<byte[]> pushes);
 
   /** Closes the connections on which only this client waits; it has disconnected. */
   void forget(ClientOutput output);
 
   /** Closes the connections to a node; commands that wait on them get no reply. */
-  void disconnect(NodeInfo node);
+  void disconnect(Node node);
 }

@@ -12,6 +12,7 @@ import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
 import io.hydrion.replication.ReplicationHistory;
 import io.hydrion.time.Clock;
+import io.hydrion.util.Scheduler;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -37,8 +38,9 @@ public final class InSyncReplicas {
   private final ReplicationHistory history;
   private final Replicas replicas;
   private final ServerFlags flags;
+  private final Scheduler timers;
 
-  /** By listening address: {@code host:port}. */
+  /** By the ids of their nodes. */
   private final Map<String, Member> members = new HashMap<>();
 
   private TopologyView view;
@@ -66,7 +68,9 @@ public final class InSyncReplicas {
     }
   }
 
-  InSyncReplicas(ServerContext context, Replication replication, TopologyView view) {
+  InSyncReplicas(
+      ServerContext context, Replication replication, Scheduler timers, TopologyView view) {
+    this.timers = timers;
     replicas = replication.replicas();
     history = replication.history();
     this.view = view;
@@ -76,7 +80,7 @@ public final class InSyncReplicas {
   }
 
   /**
-   * Which replicas may take over, as {@code host:port}; call several times per lease.
+   * The ids of the replicas that may take over; call several times per lease.
    *
    * @param leaseEpoch see {@link Cluster#leaseEpoch}. Until this node has applied that topology, it
    *     may have missed that a replica was taken to be in sync.
@@ -87,7 +91,7 @@ public final class InSyncReplicas {
     Set<String> told = new HashSet<>();
     Set<String> listed = listed();
     for (Replica replica : replicas.connected()) {
-      String name = replica.address() + ':' + replica.port();
+      String name = replica.nodeId();
       if (listed.contains(name)
           && replica.isOnline()
           && clock.millis() - replica.lastContactMillis() <= SILENCE_MILLIS_MAX) {
@@ -123,7 +127,8 @@ public final class InSyncReplicas {
       member.target = offset;
       member.reachedNanos = now;
     } else {
-      replicas.askFor(member.target);
+      long target = member.target;
+      var unused = timers.after(0, () -> replicas.askFor(target)); // it may wait for the disk
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
     return member.isWhole && !(isLate && flags.holdsReplies());
@@ -145,7 +150,7 @@ public final class InSyncReplicas {
     Node self = view.self();
     if (self != null) {
       for (Node node : view.topology().replicas(self.id())) {
-        names.add(node.info().address());
+        names.add(node.id());
       }
     }
     return names;

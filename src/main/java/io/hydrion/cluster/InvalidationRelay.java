@@ -1,7 +1,6 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
@@ -34,13 +33,13 @@ record InvalidationRelay(Tracking tracking, Supplier<TopologyView> view) impleme
 
   /** Invalidates all that the node may have changed: its slots, and those that it imports. */
   @Override
-  public void missed(NodeInfo from) {
+  public void missed(Node from) {
     if (!isWanted()) {
       return;
     }
     Topology topology = view.get().topology();
     for (Node node : topology.nodes()) {
-      if (node.info().address().equals(from.address())) {
+      if (node.id().equals(from.id())) {
         BitSet slots = topology.slots(node.id());
         topology.moves().keySet().stream()
             .filter(slot -> node.equals(topology.target(slot)))

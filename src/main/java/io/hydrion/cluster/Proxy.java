@@ -23,8 +23,11 @@ import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +46,9 @@ final class Proxy {
 
   /** With more arguments, even MGET is not brief. */
   private static final int BRIEF_ARGUMENTS_MAX = 8;
+
+  /** How long a client waits for a node that does not confirm its message. */
+  private static final long BROADCAST_MILLIS_MAX = 1000;
 
   /**
    * Commands that change connection state. Proxy connections are pooled, so the client must send
@@ -141,7 +147,7 @@ final class Proxy {
     ForwardedClient caller = ForwardedClient.of(session);
     return (node, command) -> {
       CompletableFuture<byte[]> reply = new CompletableFuture<>();
-      forwarder.ask(caller, node.info(), false, command, reply::complete);
+      forwarder.ask(caller, node, false, command, reply::complete);
       return reply;
     };
   }
@@ -184,6 +190,8 @@ final class Proxy {
         ? !isWatched && !ScatterGather.canRun(request, maySplit)
         : !isRedirection(refusal)) {
       return false;
+    } else if (awaitsBroadcast(request)) {
+      return true;
     } else if (!request.command().has(CommandFlags.READONLY)) {
       forwarder.recordWrite();
     }
@@ -359,7 +367,7 @@ final class Proxy {
           && (node.hasFailed()
               ? !old.hasFailed()
               : !node.info().host().equals(old.info().host()))) {
-        transport.disconnect(old.info());
+        transport.disconnect(old);
       }
     }
   }
@@ -420,19 +428,51 @@ final class Proxy {
       return;
     }
     OwnedBytes bytes = RespWriter.pooled(request.respLength(), request::writeTo);
+    CompletableFuture<Void> delivered = new CompletableFuture<>();
+    AtomicInteger pending = new AtomicInteger(1);
     Consumer<@Nullable OwnedBytes> then =
         reply -> {
           if (reply != null) { // a link that has failed may still be reading them
             bytes.release();
+          }
+          if (pending.decrementAndGet() == 0) {
+            delivered.complete(null);
           }
         };
     ForwardedClient caller = ForwardedClient.of(request.session());
     TopologyView view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        current.forMessages(node.info()).send(caller, 0, bytes.retain(), 1, then);
+        pending.incrementAndGet();
+        current.forMessages(node).send(caller, 0, bytes.retain(), 1, then);
       }
     }
     bytes.release();
+    then.accept(null);
+    // The client's next message may begin on another node, and must not overtake this one.
+    Session client = Objects.requireNonNullElse(request.worker().current(), request.session());
+    if (client.peer() == Session.Peer.NODE) {
+      client.output().flushAfter(withTimeout(delivered));
+    } else {
+      client.cluster().setBroadcast(delivered);
+    }
+  }
+
+  private static CompletableFuture<Void> withTimeout(CompletableFuture<Void> delivered) {
+    return delivered.completeOnTimeout(null, BROADCAST_MILLIS_MAX, TimeUnit.MILLISECONDS);
+  }
+
+  /** Postpones a command that may publish elsewhere, until the client's messages have arrived. */
+  private static boolean awaitsBroadcast(Request request) {
+    Session session = request.session();
+    CompletableFuture<Void> delivered = session.cluster().broadcast();
+    if (delivered == null
+        || delivered.isDone()
+        || !(request.command().runsScript() || session.isInTransaction())) {
+      return false;
+    }
+    session.setHalt(Session.Halt.POSTPONED);
+    var unused = withTimeout(delivered).thenRun(session.output()::resume);
+    return true;
   }
 }

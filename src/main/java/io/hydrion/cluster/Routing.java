@@ -22,6 +22,8 @@ final class Routing implements Request.Route {
     ASK,
     /** The keys are on two nodes, while their slot is being moved. */
     TRY_AGAIN,
+    /** This replica could serve the read, but lacks the data. */
+    NOT_SYNCED,
     CROSS_SLOT,
     NOT_SERVED,
     DOWN,
@@ -97,11 +99,16 @@ final class Routing implements Request.Route {
    * Decides, once all keys have been added.
    *
    * @param isUp whether the node may serve its slots at all
+   * @param isSynced whether, as a replica, it has the data of its primary
    * @param mayReadWhenDown as {@code cluster-allow-reads-when-down} says
    * @param mayPublishWhenDown as {@code cluster-allow-pubsubshard-when-down} says
    */
   Verdict decide(
-      Request request, boolean isUp, boolean mayReadWhenDown, boolean mayPublishWhenDown) {
+      Request request,
+      boolean isUp,
+      boolean isSynced,
+      boolean mayReadWhenDown,
+      boolean mayPublishWhenDown) {
     if (slot == NONE) {
       return Verdict.RUN;
     }
@@ -131,7 +138,12 @@ final class Routing implements Request.Route {
         return hasSeveral && missing > 0 ? Verdict.TRY_AGAIN : Verdict.RUN;
       }
     }
-    return view.isSelf(owner) || isReplicaFor(owner, request) ? Verdict.RUN : Verdict.MOVED;
+    if (view.isSelf(owner)) {
+      return Verdict.RUN;
+    } else if (!isReplicaFor(owner, request)) {
+      return Verdict.MOVED;
+    }
+    return isChannel || isSynced ? Verdict.RUN : Verdict.NOT_SYNCED;
   }
 
   private boolean usesOtherDatabase(Request request) {

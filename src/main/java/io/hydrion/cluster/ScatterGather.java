@@ -164,7 +164,7 @@ final class ScatterGather {
         Consumer<OwnedBytes> part = gathering.part(i);
         forwarder.ask(
             caller,
-            nodes.get(i).info(),
+            nodes.get(i),
             WAITS.contains(name),
             command,
             reply -> part.accept(OwnedBytes.wrap(reply)));

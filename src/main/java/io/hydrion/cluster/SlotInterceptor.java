@@ -189,7 +189,8 @@ final class SlotInterceptor implements CommandInterceptor {
     boolean hasLease = cluster.hasMajority();
     boolean isUp = view.isUp() && hasLease;
     Routing.Verdict verdict = decide(request, routing, isUp);
-    if (verdict.isDown() && redirectsWithoutLease(view, routing.slot())) {
+    if ((verdict.isDown() && redirectsWithoutLease(view, routing.slot()))
+        || (verdict == Routing.Verdict.NOT_SYNCED && proxy.serves(request.session()))) {
       verdict = Routing.Verdict.MOVED;
     }
     if (request.command().runsScript() || request.command().has(CommandFlags.LOCKS_QUEUED)) {
@@ -216,6 +217,7 @@ final class SlotInterceptor implements CommandInterceptor {
           "ASK "
               + address(request.session(), routing.slot(), view.topology().target(routing.slot()));
       case TRY_AGAIN -> "TRYAGAIN Multiple keys request during rehashing of slot";
+      case NOT_SYNCED -> Cluster.NOT_SYNCED;
       case CROSS_SLOT -> CROSS_SLOT;
       case NOT_SERVED -> NOT_SERVED;
       case DOWN -> Cluster.DOWN;
@@ -247,6 +249,7 @@ final class SlotInterceptor implements CommandInterceptor {
     return routing.decide(
         request,
         isUp,
+        cluster.isSynced(),
         settings.get(CLUSTER_ALLOW_READS_WHEN_DOWN),
         settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
@@ -282,6 +285,7 @@ final class SlotInterceptor implements CommandInterceptor {
           "ERR Command '"
               + request.text(0).toLowerCase(Locale.ROOT)
               + "' in script attempted to access keys that don't hash to the same slot";
+      case NOT_SYNCED -> Cluster.NOT_SYNCED;
       case NOT_SERVED -> "ERR Script attempted to access a slot not served";
       case DOWN -> "ERR Script attempted to execute a command while the cluster is down";
       case READS_ONLY ->

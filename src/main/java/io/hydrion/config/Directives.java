@@ -656,7 +656,11 @@ public final class Directives {
       text("cluster-file-node", "").immutable().hiddenName();
   public static final Directive<String> CLUSTER_SEEDS = text("cluster-seeds", "").hiddenName();
   public static final Directive<String> CLUSTER_SECRET =
-      text("cluster-secret", "").immutable().sensitiveValue().hiddenName();
+      text("cluster-secret", "").sensitiveValue().hiddenName();
+  public static final Directive<String> CLUSTER_SECRET_ALTERNATE =
+      text("cluster-secret-alternate", "").sensitiveValue().hiddenName();
+  public static final Directive<Integer> CLUSTER_BOOTSTRAP_EXPECT =
+      integer("cluster-bootstrap-expect", 0, 1000, 0).hiddenName();
   public static final Directive<Integer> CLUSTER_REPLICAS =
       integer("cluster-replicas", 0, 100, 1).hiddenName();
   public static final Directive<String> CLUSTER_ACKS =

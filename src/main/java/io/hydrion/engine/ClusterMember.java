@@ -5,28 +5,34 @@ import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_VALIDITY_FACTOR;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SECRET_ALTERNATE;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_UNCLEAN_FAILOVER;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
+import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.Users;
 import io.hydrion.audit.Actor;
 import io.hydrion.cluster.Cluster;
-import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
+import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.bus.PeerAuthenticator;
 import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.gossip.Seeds;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.limits.Logins;
+import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
+import io.hydrion.server.resp.RespServer;
 import io.hydrion.session.AdmissionControl;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.DeferredJars;
@@ -39,6 +45,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.IntSummaryStatistics;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
@@ -51,6 +58,12 @@ import org.jspecify.annotations.Nullable;
 final class ClusterMember implements AutoCloseable {
   static final String DIRECTORY = "cluster";
 
+  /** The slowest disk that counts as working: 10 MB a second. */
+  private static final long DISK_BYTES_PER_MILLI = 10_000;
+
+  /** A command may hold up an event loop for as long as it may stop a node of Redis by default. */
+  private static final long LOOP_TIMEOUT_MILLIS = 15_000;
+
   private final RaftQuorum quorum;
   private final @Nullable Path temporary;
 
@@ -62,10 +75,10 @@ final class ClusterMember implements AutoCloseable {
   /**
    * Makes a server, which has a port already, a node.
    *
+   * @param server its ports
    * @param keepsFiles whether it is the same node after a restart
    */
-  static ClusterMember join(
-      Engine engine, ForwardingTransport transport, Disk disk, boolean keepsFiles)
+  static ClusterMember join(Engine engine, RespServer server, Disk disk, boolean keepsFiles)
       throws IOException {
     Settings settings = engine.context.settings();
     requireSecret(engine);
@@ -74,36 +87,62 @@ final class ClusterMember implements AutoCloseable {
     Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
     DeferredJars.load();
     try {
-      RaftQuorum quorum =
-          new RaftQuorum(
-              isAnywhere ? 0 : Announcement.busPort(settings),
-              port ->
-                  new ClusterAgent(
-                      isAnywhere
-                          ? Announcement.of(settings).withBusPort(0)
-                          : Announcement.of(settings),
-                      port,
-                      settings,
-                      new Authenticator(engine.admission, engine.context.logins()),
-                      settings.get(TLS_CLUSTER) ? engine.tls : null,
-                      engine.context.clock(),
-                      engine.context.random(),
-                      disk,
-                      directory,
-                      () -> progress(engine)));
-      engine.joinCluster(quorum.id(), quorum, transport);
+      Announcement announcement = new Announcement(settings, () -> Seeds.hosts(settings));
+      RaftQuorum.Starter starter =
+          port -> {
+            ClusterAgent agent =
+                new ClusterAgent(
+                    isAnywhere ? announcement.info().withBusPort(0) : announcement.info(),
+                    port,
+                    settings,
+                    new Authenticator(settings, engine.admission, engine.context.logins()),
+                    settings.get(TLS_CLUSTER) ? engine.tls : null,
+                    engine.context.clock(),
+                    engine.context.random(),
+                    disk,
+                    directory,
+                    () -> progress(engine));
+            vitalParts(engine, server).forEach(agent::watch);
+            return agent;
+          };
+      RaftQuorum quorum = new RaftQuorum(isAnywhere ? 0 : Announcement.busPort(settings), starter);
+      engine.joinCluster(quorum.id(), quorum, announcement, server.nodeLinks());
       return new ClusterMember(quorum, temporary);
     } catch (NoClassDefFoundError e) {
       throw CLUSTER_ENABLED.error(OptionalDependency.CLUSTER.neededBy("cluster-enabled"));
     }
   }
 
+  /** What must make progress for a node to keep its lease. */
+  private static List<Watchdog.Part> vitalParts(Engine engine, RespServer server) {
+    Journal journal = engine.context.journal();
+    return List.of(
+        new Watchdog.Part(
+            "Its append log",
+            () -> journal.log() instanceof AppendLog log ? log.oldestTask() : Watchdog.IDLE,
+            () ->
+                Watchdog.DISK_TIMEOUT_MILLIS
+                    + (journal.log() instanceof AppendLog log
+                        ? log.pendingBytes() / DISK_BYTES_PER_MILLI
+                        : 0)),
+        new Watchdog.Part(
+            "Its event store", engine.events::currentTurn, () -> Watchdog.DISK_TIMEOUT_MILLIS),
+        new Watchdog.Part("One of its event loops", server::pingLoops, () -> LOOP_TIMEOUT_MILLIS));
+  }
+
   /** Wrong proofs count as failed logins of nodes. */
-  private record Authenticator(AdmissionControl admission, Logins logins)
+  private record Authenticator(Settings settings, AdmissionControl admission, Logins logins)
       implements PeerAuthenticator {
     @Override
     public @Nullable String secret(boolean isLocal) {
       return admission.nodeSecret(isLocal);
+    }
+
+    @Override
+    public @Nullable String alternateSecret() {
+      return NodeLogin.isOn(settings) && !settings.get(CLUSTER_SECRET_ALTERNATE).isEmpty()
+          ? settings.get(CLUSTER_SECRET_ALTERNATE)
+          : null;
     }
 
     @Override

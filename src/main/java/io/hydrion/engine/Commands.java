@@ -158,7 +158,8 @@ public final class Commands {
                     engine.replication,
                     engine.persistence.loading(),
                     engine.events,
-                    engine::cluster)
+                    engine::cluster,
+                    engine::migrations)
                 .table(),
             new WaitCommands(
                     engine.context.settings(), engine.replication, engine.persistence.durability())

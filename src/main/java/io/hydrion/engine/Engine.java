@@ -24,6 +24,7 @@ import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.migration.MigrationContext;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.info.InfoSources;
@@ -511,7 +512,7 @@ public final class Engine implements AutoCloseable {
     if (replication.isStale()) {
       return Errors.STALE;
     }
-    return joined == null || joined.isUp() ? events.fault() : Cluster.DOWN;
+    return joined != null && joined.unready() instanceof String error ? error : events.fault();
   }
 
   /**
@@ -519,10 +520,20 @@ public final class Engine implements AutoCloseable {
    *
    * @param id 40 hexadecimal digits, the same at each start
    */
-  void joinCluster(String id, MetadataQuorum quorum, ForwardingTransport transport) {
+  void joinCluster(
+      String id, MetadataQuorum quorum, Announcement announcement, ForwardingTransport transport) {
     Cluster joined =
         new Cluster(
-            id, quorum, context, executor, context.sessions(), replication, cron, pause, transport);
+            id,
+            quorum,
+            announcement,
+            context,
+            executor,
+            context.sessions(),
+            replication,
+            cron,
+            pause,
+            transport);
     cluster = joined;
     ClusterEvents streams = new ClusterEvents(events, this::migrations, joined);
     events.setPeers(streams);

@@ -10,6 +10,7 @@ import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
 import io.hydrion.config.RenameCommand;
@@ -27,6 +28,7 @@ import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.ProcessStats;
 import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -87,6 +89,7 @@ public final class Server implements AutoCloseable {
    */
   public static Server listen(Settings settings) {
     Exposure.requireListener(settings);
+    FileLimit.apply(settings, ProcessStats.openFilesMax());
     return listen(
         settings,
         Clock.system(),
@@ -193,9 +196,13 @@ public final class Server implements AutoCloseable {
         engine.persistence.setAside().start(engine.backend().timers());
       }
       if (quorum != null) {
-        engine.joinCluster(engine.sources.runId(), quorum, server.nodeLinks());
+        engine.joinCluster(
+            engine.sources.runId(),
+            quorum,
+            new Announcement(settings, List::of),
+            server.nodeLinks());
       } else if (settings.get(CLUSTER_ENABLED)) {
-        hydrion.member = ClusterMember.join(engine, server.nodeLinks(), disk, keepsFiles);
+        hydrion.member = ClusterMember.join(engine, server, disk, keepsFiles);
       }
       listens = true;
       return hydrion;

@@ -9,12 +9,15 @@ import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespClient;
+import io.hydrion.session.AdmissionControl;
 import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
+import io.hydrion.util.io.OsErrors;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -216,7 +219,8 @@ public final class PrimaryLink implements Runnable {
       } catch (IOException e) {
         recordFailure(e);
         if (!isClosed) {
-          LOG.warn("The connection to the primary {}:{} has ended: {}", host, port, e.toString());
+          LOG.warn(
+              "The connection to the primary {}:{} has ended: {}", host, port, OsErrors.text(e));
         }
       } catch (RuntimeException | Error e) {
         LOG.error("Replication of {}:{} has failed", host, port, e);
@@ -270,6 +274,10 @@ public final class PrimaryLink implements Runnable {
         if (isClosed) {
           return;
         }
+        if (asksForReservedPlace(opened)) {
+          byte[] greeting = Bytes.of(AdmissionControl.REPLICA_GREETING);
+          opened.write(greeting, 0, greeting.length);
+        }
         if (replication.history().isOwn()) { // the offset must not move once the primary has it
           applier.runAlone(replication.history()::follow);
         }
@@ -284,6 +292,13 @@ public final class PrimaryLink implements Runnable {
     } finally {
       link = null;
     }
+  }
+
+  /** Any other primary may be of another make. Over TLS, a full one does not say that it is. */
+  private boolean asksForReservedPlace(Network.Link opened) {
+    return replication.nodes() != null
+        || (failure instanceof Failure last
+            && (opened.isEncrypted() || last.reason.contains(AdmissionControl.TOO_MANY)));
   }
 
   private ReplicationHandshake.Answer introduce(ReplicationHandshake handshake) throws IOException {
@@ -380,6 +395,7 @@ public final class PrimaryLink implements Runnable {
       throws IOException {
     lastContactMillis = clock.millis();
     failure = null;
+    replication.synced();
     enter(State.CONNECTED);
     opened.setReadTimeout(ACK_MILLIS);
     safeOffset = replication.history().offset();

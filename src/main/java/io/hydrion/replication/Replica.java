@@ -42,6 +42,7 @@ public final class Replica {
   private volatile State state = State.NEW;
   private volatile String address;
   private volatile int port;
+  private volatile String nodeId = "";
   private volatile boolean knowsNewIds;
   private volatile boolean knowsEvents;
   private volatile boolean findsEnd;
@@ -99,6 +100,15 @@ public final class Replica {
 
   public void setPort(int value) {
     port = value;
+  }
+
+  /** Its id in the cluster; empty if it is no node of it. */
+  public String nodeId() {
+    return nodeId;
+  }
+
+  public void setNodeId(String value) {
+    nodeId = value;
   }
 
   /** Whether it can resume under a new replication id (capa psync2). */

@@ -60,7 +60,7 @@ public final class Replicas {
   /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
   private final Map<Session, BooleanSupplier> waiting = new ConcurrentHashMap<>();
 
-  /** Recently disconnected replicas that still need the stream, by listening address. */
+  /** Recently disconnected replicas that still need the stream, by id or listening address. */
   private final Map<String, Replica> away = new ConcurrentHashMap<>();
 
   /** The replicas that are receiving the stream. */
@@ -152,7 +152,7 @@ public final class Replicas {
   }
 
   private static String name(Replica replica) {
-    return replica.address() + " " + replica.port();
+    return replica.nodeId().isEmpty() ? replica.address() + " " + replica.port() : replica.nodeId();
   }
 
   /** Called when a replica resumes or gets a full sync. */
@@ -422,16 +422,15 @@ public final class Replicas {
   /**
    * The lowest offset among the given replicas; -1 if one of them is not connected.
    *
-   * @param names where they listen: {@code host:port}
+   * @param ids of their nodes
    */
-  public long leastOf(Set<String> names) {
+  public long leastOf(Set<String> ids) {
     long least = Long.MAX_VALUE;
-    Set<String> missing = new HashSet<>(names); // one may have an old connection and a new one
+    Set<String> missing = new HashSet<>(ids); // one may have an old connection and a new one
     for (Replica replica : online) {
-      String name = replica.address() + ':' + replica.port();
-      if (names.contains(name)) {
+      if (ids.contains(replica.nodeId())) {
         least = Math.min(least, replica.acknowledged());
-        missing.remove(name);
+        missing.remove(replica.nodeId());
       }
     }
     return missing.isEmpty() ? least : -1;

@@ -24,6 +24,7 @@ import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
@@ -76,6 +77,10 @@ public final class Replication implements AutoCloseable {
   private volatile @Nullable NodePair nodes;
   private volatile BooleanSupplier mayTakeOver = () -> false;
   private volatile boolean hasDroppedKeys;
+  private volatile boolean isSynced;
+
+  /** The slots whose keys here are copies of what another shard has. Guarded by itself. */
+  private final BitSet copiedSlots = new BitSet();
 
   /** How many full syncs there have been, and how many of them the files are known to have. */
   private final AtomicLong copies = new AtomicLong();
@@ -295,7 +300,12 @@ public final class Replication implements AutoCloseable {
     return replicaOf(host, port, false);
   }
 
-  /** The ids of two nodes of a cluster. */
+  /**
+   * Two nodes of a cluster.
+   *
+   * @param primary its id
+   * @param replica {@code id@host:port}, as it announces itself
+   */
   public record NodePair(String primary, String replica) {}
 
   /**
@@ -305,6 +315,44 @@ public final class Replication implements AutoCloseable {
   public synchronized void replicaOfNode(NodePair ids, String host, int port) {
     nodes = ids;
     boolean unused = replicaOf(host, port);
+  }
+
+  /** Whether this server has received the data of its shard from a primary. */
+  public boolean isSynced() {
+    return isSynced;
+  }
+
+  /** Called when the keys here are no longer those of this server's shard. */
+  public void setUnsynced() {
+    isSynced = false;
+  }
+
+  /** Records whether the keys of slots are mere copies, which need not be set aside. */
+  public void setCopied(BitSet slots, boolean areCopies) {
+    synchronized (copiedSlots) {
+      if (areCopies) {
+        copiedSlots.or(slots);
+      } else {
+        copiedSlots.andNot(slots);
+      }
+    }
+  }
+
+  /** See {@link #setCopied}. */
+  public BitSet copiedSlots() {
+    synchronized (copiedSlots) {
+      return (BitSet) copiedSlots.clone();
+    }
+  }
+
+  boolean hasOnlyCopies() {
+    return copiedSlots().cardinality() == Slots.COUNT;
+  }
+
+  /** Called when the primary's stream begins to arrive. */
+  void synced() {
+    setCopied(copiedSlots(), false);
+    isSynced = true;
   }
 
   /** The ids of the primary and of this node; null outside clusters. */
@@ -465,9 +513,10 @@ public final class Replication implements AutoCloseable {
     context.keyspace().dropLoaded();
     context.keyspace().slabs().purge(); // a snapshot needs buffers
     // Even if the primary has all of them: it may fail before the copy is complete.
-    Path file = isCache ? null : save(null, null, isAborted);
+    Path file = isCache || hasOnlyCopies() ? null : save(null, null, isAborted);
     LOG.warn("There is no room for the primary's keys beside this replica's, which are dropped.");
     hasDroppedKeys = true;
+    isSynced = false;
     replicas.disconnect();
     durability.replaceKeys(() -> applier.replaceKeys(history::forget));
     return file;
@@ -479,7 +528,8 @@ public final class Replication implements AutoCloseable {
    * @param isAborted checked repeatedly; if true, this fails
    */
   void setAsideOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
-    ReplicatedState.Surplus surplus = setAside.isOn() ? replicatedState.surplus(isAborted) : null;
+    ReplicatedState.Surplus surplus =
+        setAside.isOn() && !hasOnlyCopies() ? replicatedState.surplus(isAborted) : null;
     if (hasOwnData || surplus != null) {
       Path unused = save(hasOwnData ? null : new BitSet(), surplus, isAborted);
     }

@@ -160,7 +160,10 @@ final class ReplicationHandshake {
       throw new IOException("this node's data has not been set aside yet");
     }
     mayHaveOwnData =
-        setAside.isOn() && (hasKeys() || replication.loading().hasFunctions()) && !isIncluded();
+        setAside.isOn()
+            && !replication.hasOnlyCopies()
+            && (hasKeys() || replication.loading().hasFunctions())
+            && !isIncluded();
   }
 
   private boolean isIncluded() throws IOException {

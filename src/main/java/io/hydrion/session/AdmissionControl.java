@@ -16,7 +16,10 @@ import io.hydrion.config.value.Cidr;
 import io.hydrion.util.io.Addresses;
 import java.net.InetAddress;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which connections become clients, whatever their protocol. Thread-safe. */
@@ -27,6 +30,21 @@ public final class AdmissionControl {
 
   /** The error for an address that has reached maxclients-per-ip. */
   public static final String TOO_MANY_PER_IP = "ERR max number of clients per IP address reached";
+
+  /** The error for a client beyond maxclients. */
+  public static final String TOO_MANY = "ERR max number of clients reached";
+
+  /**
+   * What another node sends before its first command, to get one of the places beyond maxclients.
+   * It is an empty line, which servers ignore otherwise.
+   */
+  public static final String NODE_GREETING = "\n";
+
+  /** The same for a replica, which also gets the places that nodes do not. */
+  public static final String REPLICA_GREETING = "\r\n";
+
+  private static final int NODE_PLACES = 32;
+  private static final int RESERVED_PLACES = 64;
 
   private static final String PROTECTED =
       "DENIED Hydrion is running in protected mode because protected mode is enabled and no"
@@ -40,6 +58,9 @@ public final class AdmissionControl {
   private final Sessions sessions;
   private final AuditLog audit;
   private final PendingLogins logins;
+
+  /** The connections beyond maxclients that have yet to show who they are. */
+  private final Set<Session> provisional = ConcurrentHashMap.newKeySet();
 
   public AdmissionControl(
       Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
@@ -59,7 +80,21 @@ public final class AdmissionControl {
    * @param begin adds the session, so that the next connection is counted after this one
    * @return null, or the error for a refused client
    */
-  public synchronized @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
+  public @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
+    return admit(address, isLoopback, begin, null);
+  }
+
+  /**
+   * As above, on a port that nodes and replicas use too.
+   *
+   * @param beginProvisionally adds a session beyond maxclients, which runs no command before {@link
+   *     #confirm}; null: it is refused
+   */
+  public synchronized @Nullable String admit(
+      String address,
+      boolean isLoopback,
+      Runnable begin,
+      @Nullable Supplier<Session> beginProvisionally) {
     boolean isLimited = settings.get(MAXCLIENTS_PER_IP) > 0;
     if (!isLimited) {
       sessions.forgetNetworks();
@@ -71,14 +106,47 @@ public final class AdmissionControl {
     } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();
       return refuse(address, "maxclients-per-ip", TOO_MANY_PER_IP);
-    } else if (sessions.size() >= settings.get(MAXCLIENTS)
-        && (isForbidden || !logins.closeOldest())) {
-      return refuse(address, "maxclients", "ERR max number of clients reached");
+    } else if (excess() >= 0 && (isForbidden || !logins.closeOldest(provisional))) {
+      if (isForbidden
+          || beginProvisionally == null
+          || excess() + provisional.size() >= RESERVED_PLACES) {
+        return refuse(address, "maxclients", TOO_MANY);
+      }
+      provisional.add(beginProvisionally.get());
+      return null;
     } else if (isForbidden) {
       return refuse(address, "protected-mode", PROTECTED);
     }
     begin.run();
     return null;
+  }
+
+  private long excess() {
+    return (long) sessions.size() - provisional.size() - settings.get(MAXCLIENTS);
+  }
+
+  /**
+   * Decides on a provisional session.
+   *
+   * @param firstByte of its input; negative if none has come in time
+   * @return whether it stays; otherwise it gets {@link #TOO_MANY}, and {@link #forget} follows
+   */
+  public synchronized boolean confirm(Session session, int firstByte) {
+    boolean stays =
+        firstByte == REPLICA_GREETING.charAt(0)
+            || excess() < (firstByte == NODE_GREETING.charAt(0) ? NODE_PLACES : 0);
+    if (stays) {
+      provisional.remove(session);
+    } else {
+      sessions.countRejectedLate();
+      audit.denied(session.actor(), "maxclients", null);
+    }
+    return stays;
+  }
+
+  /** Called when a provisional session has ended. */
+  public void forget(Session session) {
+    provisional.remove(session);
   }
 
   /** Applies ip-allow and ip-deny to a new connection; returns null, or the error for it. */

@@ -64,6 +64,7 @@ public final class ClusterState {
   private @Nullable Epoch peerEpoch;
   private long forwardedWriter;
   private @Nullable NodeLogin login;
+  private volatile @Nullable CompletableFuture<Void> broadcast;
 
   /** Whether the client has said that it follows redirections (CLIENT CAPA). */
   public boolean followsRedirects() {
@@ -151,6 +152,15 @@ public final class ClusterState {
 
   public void setForwardedWriter(long value) {
     forwardedWriter = value;
+  }
+
+  /** Completes when all nodes have the client's latest message; null: it has published none. */
+  public @Nullable CompletableFuture<Void> broadcast() {
+    return broadcast;
+  }
+
+  public void setBroadcast(CompletableFuture<Void> value) {
+    broadcast = value;
   }
 
   /** Remembers a login of another node until its proof comes. */

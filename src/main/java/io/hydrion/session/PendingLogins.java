@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.SequencedSet;
+import java.util.Set;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -198,11 +199,19 @@ public final class PendingLogins {
     return login;
   }
 
-  /** Closes the oldest, so that a new client can have its place; false when there is none. */
-  boolean closeOldest() {
+  /**
+   * Closes the oldest, so that a new client can have its place; false when there is none.
+   *
+   * @param placeless those that have no place to give
+   */
+  boolean closeOldest(Set<Session> placeless) {
     Login oldest;
     synchronized (this) {
-      oldest = open.stream().filter(login -> login.isAdmitted).findFirst().orElse(null);
+      oldest =
+          open.stream()
+              .filter(login -> login.isAdmitted && !placeless.contains(login.session))
+              .findFirst()
+              .orElse(null);
       if (oldest == null) {
         return false;
       }

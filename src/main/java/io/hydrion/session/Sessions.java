@@ -114,6 +114,11 @@ public final class Sessions {
     rejected.incrementAndGet();
   }
 
+  /** Counts a connection that is refused after it has been added. */
+  void countRejectedLate() {
+    rejected.incrementAndGet();
+  }
+
   public int size() {
     return byId.size();
   }

@@ -12,6 +12,7 @@ import io.hydrion.cli.Keygen;
 import io.hydrion.cli.RestoreTool;
 import io.hydrion.cli.Tool;
 import io.hydrion.cluster.Certificates;
+import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.persistence.rdb.ContentTypes;
@@ -233,7 +234,7 @@ class BackupTest extends Deployments {
 
   @Test
   @Integration
-  void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
+  void move_waitsUntilTheBackupHasEnded() throws Exception {
     List<Hydrion> source = cluster(2);
     call(source.getFirst(), "SET a 1");
     backUp(
@@ -241,7 +242,9 @@ class BackupTest extends Deployments {
             source.getFirst().port(),
             "PSYNC",
             2,
-            () -> move("a", source.getLast(), source.getFirst())));
+            () -> TwoNodes.startMove("a", source.getLast(), source.getFirst())));
+    assertThat(output()).doesNotContain("Attempt");
+    soon().until(() -> call(source.getLast(), "CLUSTER MOVES").contains("moves_done:1"));
     Hydrion target = server();
     assertSucceeds(restore(target.port()));
     assertThat(call(target, "GET a")).isEqualTo("1");

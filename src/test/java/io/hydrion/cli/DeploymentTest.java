@@ -1,10 +1,12 @@
 package io.hydrion.cli;
 
 import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_BOOTSTRAP_EXPECT;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
-import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
+import static io.hydrion.config.Directives.CLUSTER_ZONE;
 import static io.hydrion.config.Directives.PROTECTED_MODE;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -22,6 +24,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.yaml.snakeyaml.Yaml;
 
 /** The files for Docker and Kubernetes start servers that find each other. */
 class DeploymentTest {
@@ -37,10 +40,10 @@ class DeploymentTest {
     return Config.load(arguments, environment, new ByteArrayInputStream(new byte[0]));
   }
 
-  private static void assertFindsOthers(Config config, String service) {
+  private static void assertFindsOthers(Config config, String seeds) {
     assertThat(new Settings(config).get(CLUSTER_ENABLED)).isTrue();
-    assertThat(new Settings(config).get(CLUSTER_SEEDS))
-        .isEqualTo(service + ":" + new Settings(config).get(PORT));
+    assertThat(new Settings(config).get(CLUSTER_SEEDS)).isEqualTo(seeds);
+    assertThat(new Settings(config).get(CLUSTER_BOOTSTRAP_EXPECT)).isEqualTo(6);
     assertThat(new Settings(config).get(PROTECTED_MODE)).isFalse();
     assertThat(new Settings(config).get(BIND)).contains("*");
     assertThat(new Settings(config).httpAddresses()).contains("*");
@@ -57,11 +60,16 @@ class DeploymentTest {
   }
 
   @Test
-  void composeFile_hasOneServiceThatScales() throws IOException {
-    JsonNode services = YAML.readTree(Path.of("docker-compose.yml").toFile()).get("services");
-    assertThat(services).filteredOn(each -> !each.has("profiles")).hasSize(1);
-    String name = services.fieldNames().next();
-    JsonNode service = services.get(name);
+  void composeFile_hasANodeWithFixedPorts_andFiveThatScale() throws IOException {
+    Map<String, Object> file = new Yaml().load(Files.readString(Path.of("docker-compose.yml")));
+    JsonNode services = YAML.valueToTree(file.get("services")); // Jackson does not resolve anchors
+    assertThat(services).filteredOn(each -> !each.has("profiles")).hasSize(2);
+    assertThat(services)
+        .noneMatch(each -> each.has("image") || each.get("healthcheck").has("start_interval"));
+    assertThat(texts(services.at("/hydrion/ports")))
+        .containsExactly("127.0.0.1:6379:6380", "127.0.0.1:9080:9080");
+    JsonNode service = services.get("node");
+    assertThat(service.at("/deploy/replicas").asInt()).isEqualTo(5);
 
     Map<String, String> environment = new HashMap<>();
     service
@@ -77,11 +85,10 @@ class DeploymentTest {
       arguments.replaceAll(argument -> argument.equals(parts[1]) ? parts[0] : argument);
     }
 
-    assertFindsOthers(load(arguments, environment), name);
-    for (JsonNode port : service.get("ports")) {
-      assertThat(port.asText()).as("a range, or there could be one container").matches(".*-.*:.*");
-    }
-    assertThat(service.has("container_name")).isFalse();
+    Config config = load(arguments, environment);
+    assertFindsOthers(config, "hydrion:6379 node:6379");
+    assertThat(new Settings(config).get(CLUSTER_SPLIT_COMMANDS)).isTrue();
+    assertThat(service.has("ports") || service.has("container_name")).isFalse();
     for (String program : List.of("node", "healthcheck")) {
       assertThat(Files.isExecutable(Path.of("docker", program))).isTrue();
       assertThat(Files.readString(Path.of("Dockerfile"))).contains("docker/" + program);
@@ -117,7 +124,9 @@ class DeploymentTest {
 
     Config config = load(arguments, environment);
 
-    assertFindsOthers(config, name);
+    assertFindsOthers(config, name + ":6379");
+    assertThat(set.at("/spec/template/spec/enableServiceLinks").asBoolean(true)).isFalse();
+    assertThat(new Settings(config).get(CLUSTER_ZONE)).isEqualTo("x");
     assertThat(new Settings(config).get(CLUSTER_SECRET)).isEqualTo("x");
   }
 }

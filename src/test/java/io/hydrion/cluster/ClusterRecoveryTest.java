@@ -118,7 +118,7 @@ class ClusterRecoveryTest extends RealNodes {
     assertThat(call(primary, "SAVE")).isEqualTo("OK");
     primary.close();
     replica = start(names.get(1));
-    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+    awaitStatus(replica, "If they are lost for good", "exit 1");
 
     assertThat(run(replica, "redis-cli cluster failover takeover")).isEqualTo("OK");
 
@@ -150,7 +150,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitReply(replica, "CLUSTER INFO", "cluster_known_nodes:3", "cluster_quorum_tolerance:1");
     assertThat(call(primary, "SAVE")).isEqualTo("OK");
     Stream.of(primary, third).parallel().forEach(Hydrion::close);
-    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+    awaitStatus(replica, "If they are lost for good", "exit 1");
 
     run(replica, "hydrion cluster recover");
 
@@ -181,7 +181,7 @@ class ClusterRecoveryTest extends RealNodes {
     awaitOn(replica, "READONLY; SELECT cold; GET k", "OK; OK; 2");
     assertThat(call(primary, "SAVE")).isEqualTo("OK");
     primary.close();
-    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+    awaitStatus(replica, "If they are lost for good", "exit 1");
 
     run(replica, "hydrion cluster recover");
 
@@ -208,8 +208,9 @@ class ClusterRecoveryTest extends RealNodes {
     assertThat(call(lost, "SAVE")).isEqualTo("OK");
     lost.close();
 
-    assertThat(run(survivor, "hydrion cluster recover")).endsWith("exit 1");
-    awaitStatus(survivor, "are down", "hydrion cluster recover --forget");
+    assertThat(run(survivor, "hydrion cluster recover"))
+        .contains("are down", "hydrion cluster recover --forget")
+        .endsWith("exit 1");
     run(survivor, "hydrion cluster recover --forget");
 
     awaitReply(survivor, "CLUSTER INFO", "cluster_state:ok", "cluster_known_nodes:1");

@@ -77,7 +77,13 @@ class ClusterSafetyTest extends TwoNodes {
   @Test
   void primary_refusesAFormerReplica() throws IOException {
     Hydrion replica = join();
-    String handshake = "REPLCONF cluster-primary " + id(first) + " cluster-replica " + id(replica);
+    String handshake =
+        "REPLCONF cluster-primary "
+            + id(first)
+            + " cluster-replica "
+            + id(replica)
+            + "@127.0.0.1:"
+            + replica.port();
     call(replica, "CLUSTER REPLICATE " + id(first));
     await().atMost(PATIENCE).until(() -> call(first, handshake).equals("OK"));
     call(replica, "CLUSTER REPLICATE " + id(second));
@@ -189,6 +195,7 @@ class ClusterSafetyTest extends TwoNodes {
         Socket link = lure(impostor, client);
         RawSocket relay = new RawSocket(second.port())) {
       var in = new BufferedReader(new InputStreamReader(link.getInputStream(), ISO_8859_1));
+      assertThat(in.readLine()).as("its greeting").isEmpty();
       String[] opening = nextCommand(in).split("\\|");
       assertThat(relay.call(opening)).startsWith("-ERR This node has another address");
       opening[2] = "127.0.0.1:" + second.port();

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.ManualClock;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PendingLoginsTest {
@@ -72,8 +73,8 @@ class PendingLoginsTest {
     Session refused = new Session(1, new NoOutput(), "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
     logins.begin(refused, false);
     Session admitted = connect(0);
-    assertThat(logins.closeOldest()).isTrue();
+    assertThat(logins.closeOldest(Set.of())).isTrue();
     assertThat(admitted.isCutOff()).isTrue();
-    assertThat(logins.closeOldest()).isFalse();
+    assertThat(logins.closeOldest(Set.of())).isFalse();
   }
 }

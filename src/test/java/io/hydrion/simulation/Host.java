@@ -28,6 +28,7 @@ public final class Host {
   /** The latest process of a server. */
   @Nullable SimulatedProcess process;
 
+  private @Nullable SimulatedDisk frozenDisk;
   private final Timeline timeline;
   private final Map<String, Host> network;
 
@@ -38,6 +39,24 @@ public final class Host {
     clockRate = 1 + (timeline.random.nextDouble() - 0.5) / 30;
     disk = new SimulatedDisk(timeline.random);
     network.put(ip, this);
+  }
+
+  public boolean isDiskFrozen() {
+    return disk == frozenDisk;
+  }
+
+  /** Makes all syncs wait until {@link #thawDisk}, or until the process ends. */
+  void freezeDisk() {
+    SimulatedDisk frozen = disk;
+    frozenDisk = frozen;
+    frozen.beforeSync(
+        () ->
+            SimulatedProcess.current()
+                .await(() -> frozenDisk != frozen, 10 * MILLI, Long.MAX_VALUE));
+  }
+
+  void thawDisk() {
+    frozenDisk = null;
   }
 
   public SimulatedDisk disk() {

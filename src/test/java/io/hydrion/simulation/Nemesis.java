@@ -42,6 +42,8 @@ final class Nemesis {
           () -> pause(victim()),
           () -> pause(healthyPrimary()),
           this::isolatePrimary,
+          () -> freezeDisk(victim()),
+          () -> freezeDisk(healthyPrimary()),
           this::partition,
           this::partition,
           this::moveSlot,
@@ -209,6 +211,14 @@ final class Nemesis {
     LOG.info("Fault: {} pauses for {} ms", node, millis);
     node.process().pause(millis * MILLI);
     cluster.sleep(millis);
+  }
+
+  private void freezeDisk(SimulatedNode node) {
+    LOG.info("Fault: the disk of {} freezes", node);
+    node.host.freezeDisk();
+    cluster.sleep(random.nextLong(3000, 9000));
+    LOG.info("Healing: the disk of {} thaws", node);
+    node.host.thawDisk();
   }
 
   // ---- the network

@@ -14,9 +14,12 @@ import io.hydrion.testing.SimulatedDisk;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -114,6 +117,7 @@ final class SimulatedCluster {
   Topology topology() {
     for (SimulatedNode node : nodes) {
       if (node.cluster() instanceof Cluster cluster
+          && !cluster.quorum().topology().slots().isEmpty()
           && cluster.quorum().topology().epoch() > newest.epoch()) {
         newest = cluster.quorum().topology();
       }
@@ -148,6 +152,9 @@ final class SimulatedCluster {
   /** Starts all nodes, and their clients once the cluster has formed. */
   void form() {
     nodes.forEach(SimulatedNode::start);
+    if (operator.random().nextBoolean()) {
+      overload();
+    }
     require(await(this::isWhole, RECOVERY_MILLIS_MAX), () -> "No cluster forms: " + state());
     operator.spawn(
         () -> {
@@ -156,6 +163,35 @@ final class SimulatedCluster {
             writeEverywhere();
           }
         });
+  }
+
+  /** Fresh nodes hear of each other late and one-sidedly, so that several may found a cluster. */
+  private void overload() {
+    Random random = operator.random();
+    Set<String> withSlots = new HashSet<>();
+    for (int round = 0; round < 5; round++) {
+      for (SimulatedNode node : nodes) {
+        node.host.unreachable.clear();
+        nodes.stream()
+            .filter(other -> other != node && random.nextInt(4) == 0)
+            .forEach(other -> node.host.unreachable.add(other.host));
+        node.process().pause(random.nextInt(3) == 0 ? random.nextLong(4000 * MILLI) : 0);
+      }
+      await(() -> countClustersWithSlots(withSlots) > 1, random.nextLong(3000, 7000));
+    }
+    nodes.forEach(node -> node.host.unreachable.clear());
+    await(() -> countClustersWithSlots(withSlots) > 1 || isWhole(), 4 * RECOVERY_MILLIS_MAX);
+    require(withSlots.size() <= 1, () -> "Two clusters have assigned their slots: " + withSlots);
+  }
+
+  private int countClustersWithSlots(Set<String> found) {
+    for (SimulatedNode node : nodes) {
+      if (node.cluster() instanceof Cluster cluster
+          && !cluster.quorum().topology().slots().isEmpty()) {
+        found.add(node.clusterId());
+      }
+    }
+    return found.size();
   }
 
   private void requireOneServer(int slot) {
@@ -254,6 +290,7 @@ final class SimulatedCluster {
   private boolean isHealthy(SimulatedNode node) {
     return node.isUp()
         && node.process().isRunning()
+        && !node.host.isDiskFrozen()
         && !node.isStopping()
         && nodes.stream().allMatch(other -> node.host.reaches(other.host));
   }

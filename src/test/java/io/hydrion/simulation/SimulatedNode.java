@@ -99,6 +99,17 @@ final class SimulatedNode {
     return server == null ? null : EngineParts.cluster(server.engine());
   }
 
+  /** The cluster that it has saved as its own. */
+  String clusterId() {
+    Path file =
+        host.disk.files().stream()
+            .filter(path -> path.endsWith("node.json"))
+            .findAny()
+            .orElseThrow();
+    return new String(host.disk.bytes(file), ISO_8859_1)
+        .replaceAll(".*\"cluster\":\"([^\"]*).*", "$1");
+  }
+
   /** Whether it has a lease, and all slots have an owner. */
   boolean isUp() {
     return cluster() instanceof Cluster cluster && cluster.isUp();
@@ -117,8 +128,7 @@ final class SimulatedNode {
     process()
         .spawn(
             () -> {
-              if (process().sockets.accept(host.ip, pushed -> {})
-                  instanceof LocalConnection client) {
+              if (process().sockets.accept(pushed -> {}) instanceof LocalConnection client) {
                 client.session().cluster().setDirect(true);
                 client.session().selectDatabase(database);
                 var _ =

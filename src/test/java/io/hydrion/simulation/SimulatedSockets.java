@@ -47,6 +47,7 @@ public final class SimulatedSockets {
   private final Executor busLoop;
   private final Executor ioLoop;
   private int busPort;
+  private String id = "";
   private @Nullable Backend backend;
   private @Nullable Worker worker;
 
@@ -68,6 +69,7 @@ public final class SimulatedSockets {
   @Replaces(ClusterBus.class)
   public static void listen(ClusterBus bus, List<String> hosts, int port) {
     current().sockets.busPort = port;
+    current().sockets.id = bus.id();
   }
 
   @Replaces(ClusterBus.class)
@@ -126,10 +128,12 @@ public final class SimulatedSockets {
   }
 
   private final class BusConnection extends Connection {
+    private final String recipient;
     private final Set<CompletableFuture<byte[]>> unanswered = new LinkedHashSet<>();
 
     BusConnection(String address) {
-      super(address.substring(0, address.indexOf(':')));
+      super(address.substring(address.indexOf('@') + 1, address.indexOf(':')));
+      recipient = address.substring(0, Math.max(0, address.indexOf('@')));
       onEnd(() -> busLoop.execute(() -> end(address)));
     }
 
@@ -143,7 +147,8 @@ public final class SimulatedSockets {
       unanswered.add(answer);
       if (server != null) {
         SimulatedSockets other = server.sockets;
-        out.send(() -> other.busLoop.execute(() -> reply(other.answer(kind, body), answer)));
+        out.send(
+            () -> other.busLoop.execute(() -> reply(other.answer(recipient, kind, body), answer)));
       }
       return answer;
     }
@@ -165,8 +170,8 @@ public final class SimulatedSockets {
     }
   }
 
-  private CompletableFuture<byte[]> answer(Kind kind, byte[] question) {
-    ClusterBus.Service service = services.get(kind);
+  private CompletableFuture<byte[]> answer(String recipient, Kind kind, byte[] question) {
+    ClusterBus.Service service = id.startsWith(recipient) ? services.get(kind) : null;
     return service == null
         ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
         : service.answer(question);
@@ -195,13 +200,15 @@ public final class SimulatedSockets {
   }
 
   /** A new client of the server; null if its port is closed. */
-  @Nullable LocalConnection accept(String ip, LocalConnection.User user) {
+  @Nullable LocalConnection accept(LocalConnection.User user) {
     if (backend == null) {
       return null;
     }
     Executor loop = task -> ioLoop.execute(() -> runIfOpen(task));
     String local = process.host.ip + ':' + PORT;
-    return new LocalConnection(backend, requireNonNull(worker), loop, ip + ":1", local, true, user);
+    // As behind NAT, the source address tells nothing about the node.
+    return new LocalConnection(
+        backend, requireNonNull(worker), loop, "10.9.9.9:1", local, true, user);
   }
 
   private void runIfOpen(Runnable task) {
@@ -238,7 +245,7 @@ public final class SimulatedSockets {
       process.onExit(this::close);
       onServer(
           () -> {
-            accepted = current().sockets.accept(process.host.ip, this);
+            accepted = current().sockets.accept(this);
             in.send(() -> wake(accepted == null ? () -> hasEnded = true : () -> isOpen = true));
           });
       await(() -> isOpen);

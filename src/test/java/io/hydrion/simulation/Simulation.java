@@ -35,6 +35,7 @@ public final class Simulation extends AbstractAppender {
       List.of(
           "leads the cluster",
           "has been promoted",
+          "makes no progress",
           "MASTER MODE enabled",
           "sync: Finished with success",
           "Successful partial resynchronization",

@@ -46,6 +46,7 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -62,6 +63,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -97,6 +99,8 @@ public final class ClusterAgent implements AutoCloseable {
   /** How much longer the grace period of a restarted node is: it connects with cold code. */
   private static final long REJOINING_NANOS = 2_000_000_000;
 
+  private static final int NAMED_MAX = 8;
+  private static final long LASTING_NANOS = 60_000_000_000L;
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
 
@@ -105,7 +109,7 @@ public final class ClusterAgent implements AutoCloseable {
    *
    * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
-   * @param inSync the replicas that have all acknowledged writes, as {@code host:port}
+   * @param inSync the replicas that have all acknowledged writes, by their ids
    * @param isSuspect whether it is about to save its keys for the last time, or is replacing them
    * @param acceptsLoss see {@link Heartbeat#acceptsLoss}
    */
@@ -162,6 +166,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final Seeds seeds;
   private final Thread watch;
   private final Lease lease = new Lease();
+  private final Watchdog watchdog = new Watchdog();
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
 
   /** Makes decisions; never blocks. */
@@ -192,6 +197,14 @@ public final class ClusterAgent implements AutoCloseable {
 
   private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
   private volatile long healthNanos;
+  private volatile long tickNanos;
+
+  /** The part of this server that hangs; null: none. */
+  private volatile @Nullable String stalled;
+
+  /** The leader that has answered last, by its address; null: none has, for a whole lease. */
+  private volatile @Nullable String leaderName;
+
   private volatile MetadataQuorum.@Nullable Service server;
 
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
@@ -201,6 +214,7 @@ public final class ClusterAgent implements AutoCloseable {
   private @Nullable Leader leadership;
 
   private boolean wasListed;
+  private final Map<String, Long> problemsDueNanos = new HashMap<>();
 
   /** Whether the topology may still call it a replica in sync for what it had before its start. */
   private boolean isSuspect = true;
@@ -320,11 +334,16 @@ public final class ClusterAgent implements AutoCloseable {
         Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(metadata())));
     bus.serve(
         Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(ClusterJson.write(topology)));
-    bus.serve(Kind.REPORT, question -> loop.call(() -> heartbeats.answer(question)));
+    bus.serve(Kind.REPORT, question -> loop.call(() -> answerReport(question)));
     bus.serve(Kind.GOSSIP, this::onGossip);
     bus.serve(Kind.MEET, question -> loop.call(() -> answerMeeting(question)));
     bus.serve(Kind.PROPOSE, proposals::answer);
     bus.serve(Kind.VOTE, voting::answer);
+    tickNanos = clock.nanos();
+    voting.setMayLead(this::isResponsive);
+    watchdog.add(
+        new Watchdog.Part(
+            "The log of its voter", voting::oldestProposal, () -> Watchdog.DISK_TIMEOUT_MILLIS));
     String own = membership.cluster();
     if (own != null && Voter.isIn(directory, UUID.fromString(own))) {
       voting.start(own, Voter.Start.CONTINUE);
@@ -332,7 +351,9 @@ public final class ClusterAgent implements AutoCloseable {
     gossip.start();
     announcedNanos = clock.nanos();
 
-    seeds = new Seeds(bus, gossip, settings, membership, random, loop);
+    seeds =
+        new Seeds(
+            bus, gossip, settings, membership, random, loop, this::metadata, recovery::lastKnown);
     discovery =
         new Discovery(id, file, membership, bus, gossip, seeds, loop, this::joinFirst, this::found);
     merger =
@@ -343,7 +364,11 @@ public final class ClusterAgent implements AutoCloseable {
             random,
             loop,
             () ->
-                new Home(isMoving ? null : membership.cluster(), topology, membership.isDetached()),
+                new Home(
+                    isMoving ? null : membership.cluster(),
+                    topology,
+                    membership.isDetached(),
+                    stage()),
             this::move);
     bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
@@ -413,7 +438,23 @@ public final class ClusterAgent implements AutoCloseable {
         settings.get(CLUSTER_REPLICAS),
         membership.usesSeeds() && !discovery.awaitsFounders(topology, clock.nanos()),
         settings.get(CLUSTER_REBALANCE),
-        !settings.get(CLUSTER_ACKS).equals("in-sync"));
+        !settings.get(CLUSTER_ACKS).equals("in-sync"),
+        seeds::haveMajorityAmong);
+  }
+
+  private ClusterMerger.Stage stage() {
+    Topology known = recovery.lastKnown();
+    Set<String> alive =
+        known.nodes().stream()
+            .filter(node -> !node.hasFailed())
+            .map(Node::id)
+            .collect(Collectors.toSet());
+    if (!known.slots().isEmpty()) {
+      return ClusterMerger.Stage.HAS_SLOTS;
+    }
+    return membership.usesSeeds() && seeds.mayHaveMajorityAmong(alive)
+        ? ClusterMerger.Stage.FORMING
+        : ClusterMerger.Stage.EMPTY;
   }
 
   private MemberMetadata metadata() {
@@ -522,9 +563,28 @@ public final class ClusterAgent implements AutoCloseable {
   ClusterHealth health() {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
-    ClusterHealth known =
-        (isFresh ? health : ClusterHealth.NO_LEADER).withProblemsOf(info, ownProblems());
+    ClusterHealth known = isFresh ? health : ClusterHealth.NO_LEADER;
+    if (seeds.problem() instanceof String problem && recovery.lastKnown().slots().isEmpty()) {
+      known = isFresh ? known.with(problem) : ClusterHealth.withoutLeader(problem);
+    }
+    known = known.withProblemsOf(info, ownProblems());
     return refusal == null ? known : known.with(refusal);
+  }
+
+  /** Why this node has no lease, as a clause. */
+  String leaseProblem() {
+    if (stalled != null) {
+      return "it is stalled";
+    } else if (leaderName instanceof String leader) {
+      return "the leader " + leader + " has not given it a lease";
+    }
+    List<String> others =
+        recovery.lastKnown().nodes().stream()
+            .filter(node -> !node.id().equals(id))
+            .map(node -> node.info().busAddress())
+            .limit(NAMED_MAX)
+            .toList();
+    return "it reaches no leader" + (others.isEmpty() ? "" : " among " + String.join(", ", others));
   }
 
   List<MetadataQuorum.Link> links() {
@@ -536,6 +596,17 @@ public final class ClusterAgent implements AutoCloseable {
   private void tick() {
     try {
       long now = clock.nanos();
+      tickNanos = now;
+      if (checkStall(now)) {
+        return;
+      }
+      if (leaderName != null && now - healthNanos > TimeUnit.MILLISECONDS.toNanos(leaseMillis())) {
+        LOG.warn(
+            "This node has lost the leader {}: it has not answered for {} ms",
+            leaderName,
+            leaseMillis());
+        leaderName = null;
+      }
       recovery.watch();
       voting.watch(now);
       if (phase == Phase.STARTING && progress.get().offset() == Heartbeat.LOADING) {
@@ -564,6 +635,48 @@ public final class ClusterAgent implements AutoCloseable {
     } finally {
       var unused = loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
     }
+  }
+
+  /** Makes the node's heartbeats depend on the progress of a part of its server. */
+  public void watch(Watchdog.Part part) {
+    watchdog.add(part);
+  }
+
+  /**
+   * Whether a part hangs. The node then acts as if it were paused: it sends no heartbeats and does
+   * not lead, so others replace it as they would after a crash.
+   */
+  private boolean checkStall(long now) {
+    String found = watchdog.check(now, leaseMillis());
+    found = topology.nodes().size() > 1 ? found : null; // nobody could take over
+    if (found != null && stalled == null) {
+      LOG.error(
+          "This node gives up its lease. {} makes no progress, as on a disk that hangs.", found);
+      lease.end();
+      if (leadership != null) {
+        leadership.end();
+        leadership = null;
+      }
+    } else if (found == null && stalled != null) {
+      LOG.warn("This node is no longer stalled");
+      lease.beginGracePeriod(now);
+    }
+    stalled = found;
+    return found != null;
+  }
+
+  /** Whether nothing hangs, including the loop that would notice it. */
+  private boolean isResponsive() {
+    long timeoutMillis = Math.max(leaseMillis(), Watchdog.DISK_TIMEOUT_MILLIS);
+    return stalled == null
+        && TimeUnit.NANOSECONDS.toMillis(clock.nanos() - tickNanos) < timeoutMillis;
+  }
+
+  private byte[] answerReport(byte[] question) throws IOException {
+    if (stalled != null) {
+      throw new IOException("this node is stalled"); // and may not know that another leads
+    }
+    return heartbeats.answer(question);
   }
 
   /** A node that has lost its leader must find the next one before its lease ends. */
@@ -596,7 +709,7 @@ public final class ClusterAgent implements AutoCloseable {
               .toList();
       if (!missing.isEmpty()) {
         Node node = missing.get(random.nextInt(missing.size()));
-        gossip.greet(node.id(), node.info().busAddress());
+        gossip.greet(node.id(), node.busAddress());
       }
     }
   }
@@ -728,7 +841,7 @@ public final class ClusterAgent implements AutoCloseable {
       return metadata.address();
     }
     Node listed = topology.node(node);
-    return listed == null ? null : listed.info().busAddress();
+    return listed == null ? null : listed.busAddress();
   }
 
   // ---- leading
@@ -767,7 +880,10 @@ public final class ClusterAgent implements AutoCloseable {
     Progress current = progress.get();
     Set<String> inSync = new HashSet<>();
     for (Node replica : topology.replicas(id)) {
-      if (current.inSync().contains(replica.info().address())) {
+      // A node that hangs hears no acknowledgements, and must not disqualify its successors for
+      // that.
+      boolean isExcused = watchdog.isDelayed() && replica.isInSync() && !replica.hasFailed();
+      if (isExcused || current.inSync().contains(replica.id())) {
         inSync.add(replica.id());
       }
     }
@@ -812,7 +928,7 @@ public final class ClusterAgent implements AutoCloseable {
         .forEach(other -> byId.put(other.id(), other.address()));
     if (byId.isEmpty() || !hasMajority()) {
       for (Node node : recovery.lastKnown().nodes()) {
-        byId.putIfAbsent(node.id(), node.info().busAddress());
+        byId.putIfAbsent(node.id(), node.busAddress());
       }
       byId.remove(id);
     }
@@ -836,9 +952,15 @@ public final class ClusterAgent implements AutoCloseable {
       isSuspect &= self.isInSync();
     }
     healthNanos = clock.nanos();
+    if (heartbeats.lastAnswered() instanceof String leader
+        && topology.node(leader) instanceof Node node
+        && !node.info().address().equals(leaderName)) {
+      leaderName = node.info().address();
+      LOG.info("The leader is {} ({})", leader, leaderName);
+    }
     ClusterHealth told = verdict.health();
     if (told != null) {
-      told.problems().stream().filter(text -> !health.problems().contains(text)).forEach(LOG::warn);
+      lastingProblems(told.problems()).forEach(LOG::warn);
       health = told;
     }
     claimBroughtSlots();
@@ -847,6 +969,20 @@ public final class ClusterAgent implements AutoCloseable {
     } catch (IOException e) {
       LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
     }
+  }
+
+  /** Those that have just outlasted a restart. Until then, their remedies would be bad advice. */
+  private List<String> lastingProblems(List<String> problems) {
+    long now = clock.nanos();
+    problemsDueNanos.keySet().retainAll(problems);
+    List<String> due = new ArrayList<>();
+    for (String problem : problems) {
+      if (problemsDueNanos.computeIfAbsent(problem, any -> now + LASTING_NANOS) <= now) {
+        problemsDueNanos.put(problem, Long.MAX_VALUE);
+        due.add(problem);
+      }
+    }
+    return due;
   }
 
   /** Runs only after an answer of the leader: a voter's old log may show an earlier removal. */

@@ -239,7 +239,7 @@ final class QuorumRecovery {
 
   private Set<String> addresses() {
     Map<String, String> byId = new HashMap<>();
-    lastKnown().nodes().forEach(node -> byId.put(node.id(), node.info().busAddress()));
+    lastKnown().nodes().forEach(node -> byId.put(node.id(), node.busAddress()));
     nearby.get().forEach(other -> byId.put(other.id(), other.address()));
     byId.remove(id);
     return new HashSet<>(byId.values());

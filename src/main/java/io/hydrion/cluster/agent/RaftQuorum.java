@@ -122,6 +122,11 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
+  public String leaseProblem() {
+    return current.leaseProblem();
+  }
+
+  @Override
   public boolean isStartingOrStopping() {
     return isClosed || current.isStarting();
   }

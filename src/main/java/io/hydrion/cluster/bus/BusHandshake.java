@@ -18,6 +18,7 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import javax.crypto.Mac;
 
 /**
@@ -29,8 +30,10 @@ import javax.crypto.Mac;
  * accepting → connecting   HMAC-SHA256(secret, "accept" a c)
  * </pre>
  *
- * <p>Then it leaves the pipeline and fires {@link #DONE}. Without TLS, a {@link FrameAuthenticator}
- * follows, whose keys are made like the proofs, from "connect frames" and "accept frames".
+ * <p>A refusal has zeros in place of the last proof, which tells it from a node that stops.
+ * Otherwise the handshake leaves the pipeline and fires {@link #DONE}. Without TLS, a {@link
+ * FrameAuthenticator} follows, whose keys are made like the proofs, from "connect frames" and
+ * "accept frames".
  */
 final class BusHandshake extends ByteToMessageDecoder {
   static final Object DONE = new Object();
@@ -91,14 +94,6 @@ final class BusHandshake extends ByteToMessageDecoder {
     context.fireChannelActive();
   }
 
-  @Override
-  public void channelInactive(ChannelHandlerContext context) throws Exception {
-    if (!accepts && hasProved) {
-      onRefusal.accept(context.channel().remoteAddress());
-    }
-    super.channelInactive(context);
-  }
-
   private void challenge(ChannelHandlerContext context) {
     if (hasProved) {
       return;
@@ -127,9 +122,19 @@ final class BusHandshake extends ByteToMessageDecoder {
     } else if (accepts) {
       if (in.readableBytes() >= NONCE + PROOF) {
         in.readBytes(other);
-        if (isProof(in, proof(secret, "connect", own, other))) {
-          context.writeAndFlush(Unpooled.wrappedBuffer(proof(secret, "accept", own, other)));
-          finish(context, secret);
+        byte[] given = new byte[PROOF];
+        in.readBytes(given);
+        String proved =
+            Stream.of(secret, authenticator.alternateSecret())
+                .filter(
+                    each ->
+                        each != null
+                            && MessageDigest.isEqual(given, proof(each, "connect", own, other)))
+                .findFirst()
+                .orElse(null);
+        if (proved != null) {
+          context.writeAndFlush(Unpooled.wrappedBuffer(proof(proved, "accept", own, other)));
+          finish(context, proved);
         } else {
           authenticator.failed(Addresses.text(channel.remoteAddress()));
           refuse(context, in);
@@ -176,6 +181,9 @@ final class BusHandshake extends ByteToMessageDecoder {
   private void refuse(ChannelHandlerContext context, ByteBuf in) {
     onRefusal.accept(context.channel().remoteAddress());
     in.skipBytes(in.readableBytes());
+    if (accepts) {
+      context.writeAndFlush(Unpooled.wrappedBuffer(new byte[PROOF]));
+    }
     context.close();
   }
 

@@ -54,7 +54,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Carries all messages between nodes, over one port and one kind of connection. Nodes are addressed
- * as {@code host:port}. Thread-safe.
+ * as {@code id@host:port}, with the beginning of their id, so that a node which has got the address
+ * of another gets none of its messages. A plain {@code host:port} reaches whoever is there.
+ * Thread-safe.
  *
  * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 means no response
  * is expected. A connection carries the requests of the node that opened it, and their responses. A
@@ -98,9 +100,11 @@ public final class ClusterBus implements AutoCloseable {
     HOME(10),
     MEET(11),
     RECOVER(13),
+    SEED(14),
     /**
-     * The first message in each direction: {@code id oldest newest}, the sender and its {@link
-     * ClusterVersions}. Further words are ignored. Without a common version, the connection ends.
+     * The first message in each direction: {@code id oldest newest @recipient}: the sender, its
+     * {@link ClusterVersions}, and how the id of the recipient begins. Further words are ignored.
+     * Without a common version, or with another recipient, the connection ends.
      */
     NAME(12);
 
@@ -189,6 +193,10 @@ public final class ClusterBus implements AutoCloseable {
           bound.cause());
     }
     listener = bound.channel();
+  }
+
+  public String id() {
+    return id;
   }
 
   public int port() {
@@ -325,29 +333,44 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   private void warnOfRefusal(SocketAddress other) {
+    warn(
+        other,
+        "check cluster-secret on both nodes, or, without one, requirepass and protected-mode");
+  }
+
+  private void warn(SocketAddress other, String advice) {
     long now = clock.monotonicMillis();
     if (now >= nextWarningMillis && !isClosed) {
       nextWarningMillis = now + WARNING_MILLIS;
       LOG.warn(
-          "Authentication with node {} failed: check cluster-secret on both nodes, or, without one,"
-              + " requirepass and protected-mode. Other causes are certificates and overload."
-              + " This is logged at most once a minute.",
-          other);
+          "Authentication with node {} failed: {}. This is logged at most once a minute.",
+          other,
+          advice);
     }
   }
 
-  private ByteBuf name(Channel channel) {
+  private ByteBuf name(Channel channel, String recipient) {
     ClusterVersions own = versions;
-    return frame(
-        channel, Kind.NAME, 0, (id + ' ' + own.oldest() + ' ' + own.newest()).getBytes(UTF_8));
+    String text = id + ' ' + own.oldest() + ' ' + own.newest() + " @" + recipient;
+    return frame(channel, Kind.NAME, 0, text.getBytes(UTF_8));
   }
 
-  /** Records who is at the other end. Returns why it is refused; null if it is not. */
-  private @Nullable String identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
+  /**
+   * Records who is at the other end.
+   *
+   * @param expected how its id must begin; null if it has opened the connection
+   * @return why it is refused; null if it is not
+   */
+  private @Nullable String identify(Channel channel, ByteBuf frame, @Nullable String expected) {
+    boolean isOutgoing = expected != null;
     String[] words =
         frame
             .toString(frame.readerIndex(), Math.min(frame.readableBytes(), NAME_MAX), UTF_8)
             .split(" ", -1);
+    String recipient = words.length > 3 && words[3].startsWith("@") ? words[3].substring(1) : "";
+    if (!id.startsWith(recipient) || (expected != null && !words[0].startsWith(expected))) {
+      return "another node has that address now";
+    }
     ClusterVersions theirs;
     try {
       theirs =
@@ -416,8 +439,8 @@ public final class ClusterBus implements AutoCloseable {
         Kind kind = Kind.of(frame.readByte());
         long number = frame.readLong();
         if (kind == Kind.NAME && !peers.containsKey(context.channel())) {
-          context.writeAndFlush(name(context.channel()));
-          isRefused |= identify(context.channel(), frame, false) != null;
+          context.writeAndFlush(name(context.channel(), ""));
+          isRefused |= identify(context.channel(), frame, null) != null;
           return;
         } else if (isRefused) {
           return; // the other end closes, once it has read why
@@ -459,8 +482,8 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   private void fail(ChannelHandlerContext context, Throwable failure) {
-    if (failure instanceof SSLException) {
-      warnOfRefusal(context.channel().remoteAddress());
+    if (failure instanceof SSLException || failure.getCause() instanceof SSLException) {
+      warn(context.channel().remoteAddress(), "check tls-cluster and the certificates");
     } else if (failure instanceof DecoderException) {
       LOG.warn("Node {} has sent {}", context.channel().remoteAddress(), failure.toString());
     } else if (!(failure instanceof IOException)) {
@@ -472,6 +495,8 @@ public final class ClusterBus implements AutoCloseable {
   // ---- outgoing requests
 
   private final class Connection extends SimpleChannelInboundHandler<ByteBuf> {
+    private final String key;
+    private final String recipient;
     private final String address;
     private final AtomicInteger timeouts = new AtomicInteger();
     private final AtomicLong numbers = new AtomicLong();
@@ -484,8 +509,11 @@ public final class ClusterBus implements AutoCloseable {
 
     private record Message(Kind kind, long number, byte[] body) {}
 
-    Connection(String address) {
-      this.address = address;
+    Connection(String key) {
+      this.key = key;
+      int at = key.indexOf('@');
+      recipient = key.substring(0, Math.max(0, at));
+      address = key.substring(at + 1);
     }
 
     void open() {
@@ -535,7 +563,7 @@ public final class ClusterBus implements AutoCloseable {
       CompletableFuture<byte[]> answer = new CompletableFuture<>();
       asked.put(number, answer);
       send(kind, number, body);
-      if (connections.get(address) != this) {
+      if (connections.get(key) != this) {
         end(new IOException("lost the connection to " + address)); // it may have ended before
       }
       return answer
@@ -558,7 +586,7 @@ public final class ClusterBus implements AutoCloseable {
         context.fireUserEventTriggered(event);
         return;
       }
-      context.write(name(context.channel()));
+      context.write(name(context.channel(), recipient));
       synchronized (this) {
         channel = context.channel();
         if (early != null) {
@@ -574,7 +602,8 @@ public final class ClusterBus implements AutoCloseable {
       Kind kind = Kind.of(frame.readByte());
       timeouts.set(0);
       CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
-      if (kind == Kind.NAME && identify(context.channel(), frame, true) instanceof String why) {
+      if (kind == Kind.NAME
+          && identify(context.channel(), frame, recipient) instanceof String why) {
         end(new IOException(why));
         context.close();
         return;
@@ -603,7 +632,7 @@ public final class ClusterBus implements AutoCloseable {
     }
 
     private void end(IOException reason) {
-      connections.remove(address, this);
+      connections.remove(key, this);
       asked.values().forEach(answer -> answer.completeExceptionally(reason));
     }
   }

@@ -13,6 +13,11 @@ public interface PeerAuthenticator {
    */
   @Nullable String secret(boolean isLocal);
 
+  /** What a connecting node may prove instead, while the secret is being changed; or null. */
+  default @Nullable String alternateSecret() {
+    return null;
+  }
+
   /** Whether a connection from {@code host:port}, where no member is, may try its proof. */
   default boolean admits(String address) {
     return true;

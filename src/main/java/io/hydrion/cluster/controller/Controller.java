@@ -20,6 +20,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +51,9 @@ public final class Controller {
   /** For how many leases a new cluster waits for its voters and replicas before it serves. */
   private static final int FORMING_LEASES = 20;
 
+  /** A new cluster serves with so many voters, and adds the others meanwhile. */
+  private static final int VOTERS_FOR_A_FAILURE = 3;
+
   /** For how many leases a node that has started is slow. */
   private static final int WARM_UP_LEASES = 30;
 
@@ -57,6 +62,9 @@ public final class Controller {
 
   /** For how many leases a node must be silent before a new one at its address replaces it. */
   private static final int REPLACED_LEASES = 10;
+
+  /** For how many leases a silent node may be restarting, so that nobody should give it up. */
+  private static final int RESTART_LEASES = 60;
 
   /**
    * For how many leases a node that has given away its slots may leave before it must replicate.
@@ -71,9 +79,15 @@ public final class Controller {
    * @param places whether a cluster without slots places them by itself
    * @param rebalances whether nodes that join later get slots
    * @param mayLose whether primaries acknowledge writes before any replica has them
+   * @param isSeedMajority whether these nodes include a majority of the seeds
    */
   public record Rules(
-      long leaseNanos, int replicas, boolean places, boolean rebalances, boolean mayLose) {}
+      long leaseNanos,
+      int replicas,
+      boolean places,
+      boolean rebalances,
+      boolean mayLose,
+      Predicate<Set<String>> isSeedMajority) {}
 
   /** What is known of a node. */
   private static final class NodeState {
@@ -120,7 +134,7 @@ public final class Controller {
   private Rules rules;
   private int known;
   private long joinedNanos;
-  private boolean areVotersChanging;
+  private boolean lacksVoters;
 
   /**
    * @param nowNanos a moment after this node has become the leader
@@ -439,10 +453,7 @@ public final class Controller {
           replica.isInSync()
               || (seen(replica.id()).report != null
                   && heartbeat.epoch() >= seen(replica.id()).suspectEpoch);
-      if (heartbeat.inSync().contains(replica.id())
-          && isProven
-          && !isSuspect(replica.id())
-          && !topology.isReplaced(replica.id())) {
+      if (heartbeat.inSync().contains(replica.id()) && isProven && !isSuspect(replica.id())) {
         actual.add(replica.id());
       }
     }
@@ -549,6 +560,15 @@ public final class Controller {
       if (problem != null) {
         problems.add("The slots of " + node.info().address() + " are down. " + problem);
       }
+      if (topology.hasSlots(node.id()) && Placement.isInOneDomain(node, topology)) {
+        problems.add(
+            "%s and its replicas fail together: all are %s %s. Give it a replica elsewhere with CLUSTER REPLICATE %s."
+                .formatted(
+                    node.info().address(),
+                    node.info().zone().isEmpty() ? "on host" : "in zone",
+                    node.info().failureDomain(),
+                    node.id()));
+      }
       NodeState seen = seen(node.id());
       NodeInfo copy = seen.duplicate;
       if (copy != null
@@ -569,9 +589,12 @@ public final class Controller {
     }
     Node best = longest(primary, topology, nowNanos, replica -> true);
     if (primary.hasFailed() && isGone(primary, nowNanos)) {
+      boolean mayBeStarting = !isOverdue(primary.id(), nowNanos, RESTART_LEASES);
       return best == null
-          ? "It has failed, and no replica answers. Start it on its directory, or give its data up"
-              + " with hydrion cluster recover --forget."
+          ? "It has failed, and no replica answers. Start it on its directory"
+              + (mayBeStarting
+                  ? "."
+                  : ", or give its data up with hydrion cluster recover --forget.")
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
               + best.info().address()
@@ -637,23 +660,17 @@ public final class Controller {
     }
     if (rules.rebalances) {
       int missing = Placement.primaryCount(alive.size(), rules.replicas) - primaries.size();
-      List<Node> next =
-          idle.stream()
-              .filter(node -> node.info().weight() > 0)
-              .limit(Math.max(0, missing))
-              .toList();
+      List<Node> next = Placement.morePrimaries(primaries, idle, missing);
       primaries.addAll(next); // the others will give them slots
       idle.removeAll(next);
     }
     // If too few nodes remain to form a primary with replicas, use them as extra replicas.
     boolean areFew = rules.rebalances || idle.size() <= rules.replicas;
-    for (Node node : idle) {
-      int enough = areFew || node.info().weight() == 0 ? Integer.MAX_VALUE : rules.replicas;
-      Node primary = Placement.primaryFor(node, topology, primaries, enough);
-      if (primary != null) {
-        changes.add(new TopologyChange.Replicate(node.id(), primary.id()));
-        return; // the next choice depends on it
-      }
+    ToIntFunction<Node> enough =
+        node -> areFew || node.info().weight() == 0 ? Integer.MAX_VALUE : rules.replicas;
+    if (Placement.nextReplica(topology, idle, primaries, enough) instanceof TopologyChange next) {
+      changes.add(next);
+      return; // the next choice depends on it
     }
     if (rules.rebalances) {
       long shards =
@@ -671,17 +688,26 @@ public final class Controller {
   private void form(
       Topology topology, Collection<Node> alive, long nowNanos, List<TopologyChange> changes) {
     List<Node> primaries = Placement.primaries(topology, alive, rules.replicas);
-    for (Node node : alive) {
-      if (node.isPrimary() && !primaries.contains(node) && topology.replicas(node.id()).isEmpty()) {
-        Node primary = Placement.primaryFor(node, topology, primaries, rules.replicas);
-        if (primary != null) {
-          changes.add(new TopologyChange.Replicate(node.id(), primary.id()));
-          return;
-        }
-      }
+    List<Node> idle =
+        alive.stream()
+            .filter(node -> node.isPrimary() && !primaries.contains(node))
+            .filter(node -> topology.replicas(node.id()).isEmpty())
+            .toList();
+    if (Placement.nextReplica(topology, idle, primaries, node -> rules.replicas)
+        instanceof TopologyChange next) {
+      changes.add(next);
+      return;
+    }
+    Set<String> upToDate =
+        alive.stream()
+            .map(Node::id)
+            .filter(id -> seen(id).report instanceof Heartbeat it && it.epoch() == topology.epoch())
+            .collect(Collectors.toSet());
+    if (!rules.isSeedMajority.test(upToDate)) {
+      return; // see ClusterMerger
     }
     boolean isReady =
-        !areVotersChanging && alive.stream().allMatch(node -> node.isPrimary() || node.isInSync());
+        !lacksVoters && alive.stream().allMatch(node -> node.isPrimary() || node.isInSync());
     if (isReady || nowNanos - joinedNanos > FORMING_LEASES * rules.leaseNanos) {
       Map<String, BitSet> slots = Placement.slots(topology, primaries);
       if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
@@ -740,7 +766,7 @@ public final class Controller {
             .toList();
     int count = Placement.voterCount(topology.nodes().size());
     Set<String> wanted = Placement.voters(able, current, self, count);
-    areVotersChanging = !current.containsAll(wanted);
+    lacksVoters = !current.containsAll(wanted) && current.size() < VOTERS_FOR_A_FAILURE;
     Set<String> next = new HashSet<>(current);
     for (String id : wanted) {
       if (!current.contains(id)) {

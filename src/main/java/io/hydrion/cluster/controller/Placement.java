@@ -5,10 +5,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -17,6 +19,9 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -196,29 +201,68 @@ public final class Placement {
     List<Node> able =
         nodes.stream().filter(node -> node.isPrimary() && node.info().weight() > 0).toList();
     int count = Math.min(able.size(), primaryCount(nodes.size(), replicas));
-    List<Node> chosen = new ArrayList<>();
+    List<Node> chosen = new ArrayList<>(able);
+    chosen.removeIf(node -> topology.replicas(node.id()).isEmpty());
+    chosen.addAll(morePrimaries(chosen, able, count - chosen.size()));
+    return chosen;
+  }
+
+  /** Chooses up to so many further primaries, in the zones that have the fewest. */
+  static List<Node> morePrimaries(List<Node> primaries, List<Node> candidates, int count) {
     Map<String, Integer> perZone = new HashMap<>();
-    for (Node node : able) {
-      if (!topology.replicas(node.id()).isEmpty()) {
-        chosen.add(node);
-        perZone.merge(node.info().zone(), 1, Integer::sum);
-      }
-    }
-    while (chosen.size() < count) {
-      Node next = null;
-      for (Node node : able) {
-        if (!chosen.contains(node)
-            && (next == null
-                || perZone.getOrDefault(node.info().zone(), 0)
-                    < perZone.getOrDefault(next.info().zone(), 0))) {
-          next = node;
-        }
-      }
-      assert next != null;
+    primaries.forEach(node -> perZone.merge(node.info().failureDomain(), 1, Integer::sum));
+    List<Node> rest = new ArrayList<>(candidates);
+    rest.removeIf(node -> primaries.contains(node) || node.info().weight() == 0);
+    List<Node> chosen = new ArrayList<>();
+    while (chosen.size() < count && !rest.isEmpty()) {
+      Node next =
+          Collections.min(
+              rest,
+              Comparator.comparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0)));
+      rest.remove(next);
       chosen.add(next);
-      perZone.merge(next.info().zone(), 1, Integer::sum);
+      perZone.merge(next.info().failureDomain(), 1, Integer::sum);
     }
     return chosen;
+  }
+
+  /**
+   * Makes one of the idle nodes a replica. The zones with the most unpaired nodes go first, or
+   * theirs would be left to each other in the end.
+   *
+   * @param enough up to how many replicas a primary may have to get this node
+   * @return null when no primary needs any of them
+   */
+  static TopologyChange.@Nullable Replicate nextReplica(
+      Topology topology, List<Node> idle, List<Node> primaries, ToIntFunction<Node> enough) {
+    ToIntFunction<Node> replicas = primary -> workingReplicas(primary, topology).size();
+    int fewest = primaries.stream().mapToInt(replicas).min().orElse(0);
+    Map<String, Integer> unpaired = new HashMap<>();
+    Stream.concat(idle.stream(), primaries.stream().filter(it -> replicas.applyAsInt(it) == fewest))
+        .forEach(node -> unpaired.merge(node.info().failureDomain(), 1, Integer::sum));
+    Comparator<Node> order =
+        Comparator.comparing(node -> -unpaired.getOrDefault(node.info().failureDomain(), 0));
+    List<Node> sorted = primaries.stream().sorted(order).toList();
+    for (Node node : idle.stream().sorted(order).toList()) {
+      if (primaryFor(node, topology, sorted, enough.applyAsInt(node)) instanceof Node primary) {
+        return new TopologyChange.Replicate(node.id(), primary.id());
+      }
+    }
+    return null;
+  }
+
+  private static List<Node> workingReplicas(Node primary, Topology topology) {
+    return topology.replicas(primary.id()).stream().filter(node -> !node.hasFailed()).toList();
+  }
+
+  /** Whether a primary has replicas only in its own zone, although the cluster has others. */
+  static boolean isInOneDomain(Node primary, Topology topology) {
+    Predicate<Node> isBeside =
+        node -> node.info().failureDomain().equals(primary.info().failureDomain());
+    List<Node> replicas = topology.replicas(primary.id());
+    return !replicas.isEmpty()
+        && replicas.stream().allMatch(isBeside)
+        && !topology.nodes().stream().allMatch(isBeside);
   }
 
   /**
@@ -235,10 +279,10 @@ public final class Placement {
     boolean isElsewhere = false;
     for (Node primary : primaries) {
       List<Node> others = topology.replicas(primary.id());
-      int count = (int) others.stream().filter(other -> !other.hasFailed()).count();
-      Set<String> zones = new HashSet<>(Set.of(primary.info().zone()));
-      others.forEach(other -> zones.add(other.info().zone()));
-      boolean spreads = !zones.contains(node.info().zone());
+      int count = workingReplicas(primary, topology).size();
+      Set<String> zones = new HashSet<>(Set.of(primary.info().failureDomain()));
+      others.forEach(other -> zones.add(other.info().failureDomain()));
+      boolean spreads = !zones.contains(node.info().failureDomain());
       if (!primary.id().equals(node.id())
           && (count < fewest || (count == fewest && neediest != null && spreads && !isElsewhere))) {
         neediest = primary;
@@ -251,10 +295,11 @@ public final class Placement {
 
   /** The order in which a shard gives replicas away: last those that are alone in their zone. */
   static List<Node> sparesInOrder(Node primary, List<Node> replicas) {
-    Map<String, Integer> perZone = new HashMap<>(Map.of(primary.info().zone(), 1));
-    replicas.forEach(node -> perZone.merge(node.info().zone(), 1, Integer::sum));
+    Map<String, Integer> perZone = new HashMap<>(Map.of(primary.info().failureDomain(), 1));
+    replicas.forEach(node -> perZone.merge(node.info().failureDomain(), 1, Integer::sum));
     return replicas.reversed().stream()
-        .sorted(Comparator.comparing(node -> perZone.getOrDefault(node.info().zone(), 0) == 1))
+        .sorted(
+            Comparator.comparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0) == 1))
         .toList();
   }
 
@@ -278,13 +323,13 @@ public final class Placement {
               .filter(node -> !chosen.contains(node.id()))
               .min(
                   Comparator.<Node, Boolean>comparing(node -> !node.id().equals(leader))
-                      .thenComparing(node -> perZone.getOrDefault(node.info().zone(), 0))
+                      .thenComparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0))
                       .thenComparing(node -> node.info().weight() == 0) // it may be leaving
                       .thenComparing(node -> !current.contains(node.id()))
                       .thenComparing(Node::id))
               .orElseThrow();
       chosen.add(next.id());
-      perZone.merge(next.info().zone(), 1, Integer::sum);
+      perZone.merge(next.info().failureDomain(), 1, Integer::sum);
     }
     return chosen;
   }

@@ -15,17 +15,33 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** When two clusters meet, the nodes of the smaller one join the larger. Confined to the loop. */
+/**
+ * When two clusters meet, the nodes of the one that has come less far join the other, or else those
+ * of the smaller one. Confined to the loop.
+ *
+ * <p>Nodes with the same seeds may found several clusters, but only one of them gets slots. A
+ * leader assigns them once a majority of the seeds has seen a topology that lists such a majority.
+ * A node that has seen one is {@link Stage#FORMING}, and leaves only for a cluster that has slots.
+ */
 public final class ClusterMerger {
   private static final long ANSWER_MILLIS = 5000;
   private static final long POLL_MILLIS = 100;
+
+  /** How far a cluster has come. */
+  public enum Stage {
+    EMPTY,
+    /** Its leader may be assigning the slots. */
+    FORMING,
+    HAS_SLOTS
+  }
 
   /**
    * Where a node belongs.
    *
    * @param cluster null: it is looking for one, or moving into one
    */
-  public record Home(@Nullable String cluster, Topology topology, boolean isDetached) {}
+  public record Home(
+      @Nullable String cluster, Topology topology, boolean isDetached, Stage stage) {}
 
   private final String id;
   private final ClusterBus bus;
@@ -83,7 +99,7 @@ public final class ClusterMerger {
           strangers.get(random.nextInt(strangers.size())).address(),
           theirs -> {
             isAsking = false;
-            if (isLarger(theirs, own)) {
+            if (prevails(theirs, own)) {
               mover.accept(theirs);
             }
           });
@@ -100,14 +116,17 @@ public final class ClusterMerger {
     return metadata == null || cluster.equals(metadata.cluster());
   }
 
-  private boolean isLarger(Home theirs, String own) {
+  private boolean prevails(Home theirs, String own) {
+    Home ours = home.get();
     int size = theirs.topology.nodes().size();
-    int ownSize = home.get().topology.nodes().size();
+    int ownSize = ours.topology.nodes().size();
     if (theirs.cluster == null || ClusterIds.areRelated(own, theirs.cluster) || size == 0) {
       return false;
+    } else if (ours.stage == Stage.FORMING || theirs.stage != ours.stage) {
+      return theirs.stage.compareTo(ours.stage) > 0;
     } else if (size != ownSize) {
       return size > ownSize;
-    } else if (size == 1 && theirs.isDetached != home.get().isDetached) {
+    } else if (size == 1 && theirs.isDetached != ours.isDetached) {
       return !theirs.isDetached; // the node that was removed comes back
     }
     return own.compareTo(theirs.cluster) > 0;
@@ -144,7 +163,7 @@ public final class ClusterMerger {
     var unused =
         bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
             .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
-            .exceptionally(failure -> new Home(null, Topology.EMPTY, false))
+            .exceptionally(failure -> new Home(null, Topology.EMPTY, false, Stage.EMPTY))
             .thenAcceptAsync(then, loop);
   }
 }

@@ -29,6 +29,9 @@ public final class Discovery {
   /** How long discovery must find no new nodes before a cluster is founded. */
   private static final long QUIET_NANOS = 1_000_000_000;
 
+  /** The same while a seed does not answer: it may be starting, or founding a cluster itself. */
+  private static final long SILENT_SEED_NANOS = 3_000_000_000L;
+
   /** For how long a new cluster waits for the nodes that were there when it was founded. */
   private static final long FOUNDERS_NANOS = 20_000_000_000L;
 
@@ -96,8 +99,9 @@ public final class Discovery {
       known = there.keySet();
       knownSinceNanos = now;
     }
-    boolean isQuiet = now - knownSinceNanos > QUIET_NANOS || seeds.areAllListedReached();
-    boolean mayFound = !membership.usesSeeds() || (isFirst && isQuiet && seeds.areMostReached());
+    long quietNanos = seeds.areAllReached() ? QUIET_NANOS : SILENT_SEED_NANOS;
+    boolean isQuiet = now - knownSinceNanos > quietNanos || seeds.areAllListedReached();
+    boolean mayFound = !membership.usesSeeds() || (isFirst && isQuiet && seeds.areEnoughReached());
     if (mayFound) {
       isFounding = true;
       foundedNanos = now;

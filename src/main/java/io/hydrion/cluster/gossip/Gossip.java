@@ -57,7 +57,7 @@ public final class Gossip implements AutoCloseable {
   public record MemberMetadata(
       String id, NodeInfo info, @Nullable String cluster, boolean founds, boolean isDetached) {
     public String address() {
-      return info.busAddress();
+      return info.busAddress(id);
     }
   }
 
@@ -87,7 +87,7 @@ public final class Gossip implements AutoCloseable {
             .config(
                 config ->
                     config
-                        .externalHost(own.info().host())
+                        .externalHost(NodeInfo.addressOf(own.id(), own.info().host()))
                         .externalPort(own.info().busPort())
                         .memberAlias(own.id())
                         .metadata(ClusterJson.write(own))

@@ -1,12 +1,16 @@
 package io.hydrion.cluster.gossip;
 
+import static io.hydrion.config.Directives.CLUSTER_BOOTSTRAP_EXPECT;
 import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
+import io.hydrion.util.io.Addresses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -16,9 +20,13 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -42,21 +50,44 @@ public final class Seeds {
   /** Per period: each seed that is greeted tells all nodes about this one. */
   private static final int GREETINGS_MAX = 2;
 
+  private static final int NAMED_MAX = 8;
+
+  /**
+   * What a seed says about itself.
+   *
+   * @param seeds a hash of the addresses of its own seeds
+   */
+  private record Answer(MemberMetadata member, int seeds) {}
+
+  /**
+   * The outcome of a look-up.
+   *
+   * @param unresolved the seeds that have no address now
+   */
+  record Resolved(Set<String> addresses, List<String> unresolved) {}
+
   private final ClusterBus bus;
   private final Gossip gossip;
   private final Settings settings;
   private final Membership membership;
   private final RandomGenerator random;
   private final Executor loop;
+  private final Supplier<Topology> topology;
+  private volatile Resolved resolved = new Resolved(Set.of(), List.of());
+  private volatile @Nullable String problem;
 
   // Confined to the loop:
   private int greetings;
   private boolean hasLookedUp;
-  private Set<String> addresses = Set.of();
   private final Map<String, MemberMetadata> reached = new HashMap<>();
+
+  /** Who has last answered at each address. */
+  private final Map<String, String> ids = new HashMap<>();
 
   /**
    * @param loop the thread that uses this object
+   * @param own what this node says about itself
+   * @param topology the last one that it has known of its cluster
    */
   public Seeds(
       ClusterBus bus,
@@ -64,21 +95,28 @@ public final class Seeds {
       Settings settings,
       Membership membership,
       RandomGenerator random,
-      Executor loop) {
+      Executor loop,
+      Supplier<MemberMetadata> own,
+      Supplier<Topology> topology) {
+    this.topology = topology;
     this.membership = membership;
     this.bus = bus;
     this.gossip = gossip;
     this.settings = settings;
     this.random = random;
     this.loop = loop;
+    bus.serve(
+        Kind.SEED,
+        question ->
+            CompletableFuture.completedFuture(
+                ClusterJson.write(new Answer(own.get(), resolved.addresses.hashCode()))));
   }
 
   /** Looks the seeds up until the thread is interrupted. Name servers may be slow. */
   public void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
-        Set<String> found =
-            membership.usesSeeds() ? resolve(settings.get(CLUSTER_SEEDS)) : Set.of();
+        Resolved found = resolve(membership.usesSeeds() ? settings.get(CLUSTER_SEEDS) : "");
         loop.execute(() -> greet(found));
       } catch (RuntimeException e) {
         LOG.warn("Cannot look up cluster-seeds: {}", e.toString());
@@ -93,8 +131,9 @@ public final class Seeds {
   }
 
   /** The bus addresses of all seeds at this moment. */
-  static Set<String> resolve(String seeds) {
+  static Resolved resolve(String seeds) {
     Set<String> found = new LinkedHashSet<>();
+    List<String> unresolved = new ArrayList<>();
     for (String seed : split(seeds)) {
       int colon = seed.lastIndexOf(':');
       if (colon > 0) {
@@ -106,11 +145,19 @@ public final class Seeds {
             }
           }
         } catch (UnknownHostException e) {
-          LOG.debug("Seed {} has no address now", seed);
+          unresolved.add(seed);
         }
       }
     }
-    return found;
+    return new Resolved(found, unresolved);
+  }
+
+  /** The IP addresses of the seeds at this moment. */
+  public static List<InetAddress> hosts(Settings settings) {
+    return resolve(settings.get(CLUSTER_SEEDS)).addresses.stream()
+        .map(Addresses::ip)
+        .filter(Objects::nonNull)
+        .toList();
   }
 
   private static int busPort(String ports) {
@@ -120,10 +167,13 @@ public final class Seeds {
         : Integer.parseInt(ports.substring(at + 1));
   }
 
-  private void greet(Set<String> found) {
-    addresses = found;
+  private void greet(Resolved next) {
+    resolved = next;
+    Set<String> found = next.addresses;
     greetings = 0;
     reached.keySet().retainAll(found);
+    ids.keySet().retainAll(found);
+    problem = !membership.usesSeeds() || areEnoughReached() ? null : describe();
     List<String> asked = new ArrayList<>(found);
     if (!gossip.others().isEmpty()
         && reached.size() == found.size()
@@ -132,19 +182,21 @@ public final class Seeds {
       asked = List.of(asked.get(random.nextInt(asked.size()))); // gossip may have lost this one
     }
     for (String address : asked) {
-      bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
+      bus.ask(address, Kind.SEED, new byte[0], ANSWER_MILLIS)
           .whenComplete((json, failure) -> loop.execute(() -> greeted(address, json)));
     }
   }
 
   private void greeted(String address, byte @Nullable [] json) {
     try {
-      MemberMetadata metadata = json == null ? null : ClusterJson.read(json, MemberMetadata.class);
-      if (metadata == null || metadata.isDetached()) {
+      Answer answer = json == null ? null : ClusterJson.read(json, Answer.class);
+      if (answer == null || answer.member.isDetached() || isStranger(answer)) {
         reached.remove(address);
       } else {
-        reached.put(address, metadata);
-        if (greetings < GREETINGS_MAX && gossip.greet(metadata.id(), address)) {
+        String id = answer.member.id();
+        reached.put(address, answer.member);
+        ids.put(address, id);
+        if (greetings < GREETINGS_MAX && gossip.greet(id, NodeInfo.addressOf(id, address))) {
           greetings++;
         }
       }
@@ -153,9 +205,20 @@ public final class Seeds {
     }
   }
 
+  /**
+   * Whether a node of another cluster, or a new one with other seeds, has got a seed's address. A
+   * greeting would draw it into this cluster. A node that is alone goes where its seeds lead.
+   */
+  private boolean isStranger(Answer answer) {
+    return membership.cluster() instanceof String own
+        && !ClusterIds.areRelated(own, answer.member.cluster())
+        && answer.seeds != resolved.addresses.hashCode()
+        && topology.get().nodes().size() > 1;
+  }
+
   /** Their bus addresses; null until they have been looked up for the first time. */
   public @Nullable Set<String> addresses() {
-    return hasLookedUp ? addresses : null;
+    return hasLookedUp ? resolved.addresses : null;
   }
 
   /** The nodes that have answered. */
@@ -163,17 +226,60 @@ public final class Seeds {
     return reached.values();
   }
 
-  /**
-   * Whether a majority of the seeds have answered. This holds on at most one side of a partition.
-   */
-  boolean areMostReached() {
-    return !addresses.isEmpty() && reached.size() > addresses.size() / 2;
+  /** How many there are. A name without an address counts as one. */
+  private int count() {
+    return Math.max(
+        resolved.addresses.size() + resolved.unresolved.size(),
+        settings.get(CLUSTER_BOOTSTRAP_EXPECT));
   }
 
-  /** Whether there are several seeds, each resolves to one address, and all have answered. */
+  /** Whether a cluster may be founded: a majority answers, and as many as are expected. */
+  boolean areEnoughReached() {
+    return reached.size() > count() / 2 && reached.size() >= settings.get(CLUSTER_BOOTSTRAP_EXPECT);
+  }
+
+  boolean areAllReached() {
+    return reached.size() == count();
+  }
+
+  /** Whether these nodes are known to include a majority of the seeds. */
+  public boolean haveMajorityAmong(Set<String> nodes) {
+    return ids.values().stream().filter(nodes::contains).count() > count() / 2;
+  }
+
+  /** Whether any node can have found that {@link #haveMajorityAmong} these nodes. */
+  public boolean mayHaveMajorityAmong(Set<String> nodes) {
+    long known = ids.values().stream().filter(nodes::contains).count();
+    long strangers = nodes.stream().filter(node -> !ids.containsValue(node)).count();
+    return known + Math.min(strangers, count() - ids.size()) > count() / 2;
+  }
+
+  /** Why no new cluster can form, as a sentence; null if enough seeds answer. For any thread. */
+  public @Nullable String problem() {
+    return problem;
+  }
+
+  private String describe() {
+    List<String> silent =
+        Stream.concat(
+                resolved.addresses.stream().filter(address -> !reached.containsKey(address)),
+                resolved.unresolved.stream())
+            .limit(NAMED_MAX)
+            .toList();
+    return "A new cluster needs more of its seeds: %d of %d answer. %s"
+        .formatted(
+            reached.size(),
+            count(),
+            silent.isEmpty()
+                ? "Start the others, or lower cluster-bootstrap-expect."
+                : "There is no answer from " + String.join(", ", silent) + ".");
+  }
+
+  /** Whether their number is known, since they are listed or expected, and all have answered. */
   boolean areAllListedReached() {
     int listed = split(settings.get(CLUSTER_SEEDS)).length;
-    return listed > 1 && addresses.size() == listed && reached.size() == listed;
+    return ((listed > 1 && count() == listed) || settings.get(CLUSTER_BOOTSTRAP_EXPECT) > 0)
+        && areAllReached();
   }
 
   private static String[] split(String seeds) {

@@ -58,6 +58,7 @@ final class OrphanKeyCleaner {
   /** Sets aside the keys of slots that this node does not own, if there are any. */
   static void setAside(MigrationContext server, BitSet slots) throws IOException {
     BitSet found = withKeys(server, slots.stream());
+    found.andNot(server.replication().copiedSlots());
     if (!found.isEmpty()) {
       server
           .replication()

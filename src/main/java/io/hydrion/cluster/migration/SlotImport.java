@@ -236,6 +236,7 @@ final class SlotImport {
     SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
     removal.removeAll(slots, slot -> true);
     removal.close();
+    server.replication().setCopied(slots, false);
     hasBegun = true;
   }
 }

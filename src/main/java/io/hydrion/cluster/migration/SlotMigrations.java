@@ -16,6 +16,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.NoMemoryException;
+import io.hydrion.session.Session;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
@@ -26,10 +27,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -121,6 +124,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private BitSet sweeping = new BitSet();
 
   private volatile boolean isLeaving;
+
+  /** The clients that have paused the moves. Guarded by this. */
+  private final Set<Session> pausing = new HashSet<>();
 
   /** Held while this replica takes over. It must not save its keys for the last time meanwhile. */
   private final Object takeOverLock = new Object();
@@ -296,6 +302,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   @Override
+  public boolean isSynced() {
+    return cluster.isSynced();
+  }
+
+  @Override
   public long offset() {
     return server.replication().history().offset();
   }
@@ -464,6 +475,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (primary == null) {
       return "ERR You should send CLUSTER FAILOVER to a replica";
     }
+    cluster.expectSwitchover();
     MigrationMessage message = MigrationMessage.of(Kind.CEDE, cluster.id());
     try {
       server
@@ -528,7 +540,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       isLeaving = true;
       Thread.startVirtualThread(this::decommission);
     }
-    if (thread == null && plan() != null) {
+    if (thread == null && !isPaused() && (!requested.isEmpty() || plan() != null)) {
       begin();
     }
   }
@@ -566,6 +578,21 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
                 }
               });
     }
+  }
+
+  /**
+   * Lets no further slots leave this node for as long as a client is connected.
+   *
+   * @return false while the last move has not ended
+   */
+  public synchronized boolean pause(Session client) {
+    pausing.add(client);
+    return thread == null;
+  }
+
+  private synchronized boolean isPaused() {
+    pausing.removeIf(client -> server.context().sessions().find(client.id()) == null);
+    return !pausing.isEmpty();
   }
 
   /** What to give away next; null: nothing now. */
@@ -621,8 +648,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       Placement.Transfer wanted;
       Placement.Transfer next;
       synchronized (this) {
-        wanted = isClosed ? null : requested.poll();
-        next = wanted == null ? plan() : wanted;
+        boolean isStopped = isClosed || isPaused();
+        wanted = isStopped ? null : requested.poll();
+        next = wanted == null && !isStopped ? plan() : wanted;
         if (next == null) {
           thread = null;
           return;
@@ -702,6 +730,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private @Nullable String obstacle() {
+    if (isPaused()) {
+      endedMillis = now(); // a backup ends by itself
+    }
     if (failuresInARow.get() >= LEAVE_FAILURES_MAX && failedMove() instanceof String failure) {
       return "this node " + failure;
     }

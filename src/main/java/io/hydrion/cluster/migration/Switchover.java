@@ -3,7 +3,6 @@ package io.hydrion.cluster.migration;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.Node;
-import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.replication.Replica;
@@ -54,14 +53,15 @@ final class Switchover {
       throw new IOException("it is no replica of this node");
     }
     Replicas replicas = server.replication().replicas();
-    if (find(replicas, next.info()) == null) {
+    if (find(replicas, id) == null) {
       throw new IOException("it is not connected");
     }
+    cluster.expectSwitchover();
     cluster.beginSwitchover(topology.slots(cluster.id()));
     try {
       server.streams().awaitAppends();
       long offset = server.replication().history().offset();
-      await(replicas, next.info(), offset);
+      await(replicas, id, offset);
       String refusal =
           cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id, offset));
       if (refusal != null) {
@@ -100,12 +100,12 @@ final class Switchover {
   }
 
   /** Waits until a replica has all changes. */
-  private void await(Replicas replicas, NodeInfo at, long offset) throws IOException {
+  private void await(Replicas replicas, String id, long offset) throws IOException {
     long until = server.context().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
     replicas.askAll();
-    for (Replica replica = find(replicas, at);
+    for (Replica replica = find(replicas, id);
         replica == null || replica.acknowledged() < offset;
-        replica = find(replicas, at)) {
+        replica = find(replicas, id)) {
       if (server.context().clock().monotonicMillis() >= until) {
         throw new IOException("it does not catch up");
       }
@@ -113,10 +113,9 @@ final class Switchover {
     }
   }
 
-  private static @Nullable Replica find(Replicas replicas, NodeInfo at) {
+  private static @Nullable Replica find(Replicas replicas, String id) {
     return replicas.connected().stream()
-        .filter(replica -> replica.isOnline() && replica.port() == at.port())
-        .filter(replica -> replica.address().equals(at.host()))
+        .filter(replica -> replica.isOnline() && replica.nodeId().equals(id))
         .findFirst()
         .orElse(null);
   }

@@ -90,6 +90,7 @@ public final class Heartbeats {
   private @Nullable String leader;
   private @Nullable String toldAddress;
   private int misses;
+  private @Nullable String lastAnswered;
 
   /** The leader that this node's voter names, if it does not answer as one. */
   private @Nullable String refuted;
@@ -139,6 +140,11 @@ public final class Heartbeats {
     return to.equals(leader) && toldAddress != null ? toldAddress : addresses.apply(to);
   }
 
+  /** The id of the leader that has given the latest verdict; null: there has been none. */
+  public @Nullable String lastAnswered() {
+    return lastAnswered;
+  }
+
   public void forgetLeader() {
     leader = null;
   }
@@ -177,6 +183,7 @@ public final class Heartbeats {
     Leader leading = leadership.get();
     if (leading != null) {
       refuted = null;
+      lastAnswered = id;
       take.accept(judge(leading, request.get()));
       return;
     }
@@ -209,6 +216,7 @@ public final class Heartbeats {
       toldAddress = answer.verdict != null ? address : answer.address;
       if (answer.verdict != null) {
         refuted = Objects.equals(refuted, leader) ? null : refuted;
+        lastAnswered = leader;
         then.accept(answer.verdict);
       }
     } catch (IOException e) {

@@ -228,10 +228,18 @@ public final class Leader {
                         LOG.debug("{} was not accepted: {}", change, failure.toString());
 
                       } else if (!(change instanceof TopologyChange.InSync)) {
-                        LOG.info(change.describe());
+                        LOG.info(withAddresses(change.describe()));
                       }
                       change(changes, next + 1);
                     }));
+  }
+
+  private String withAddresses(String text) {
+    String result = text;
+    for (Node node : topology.get().nodes()) {
+      result = result.replace(node.id(), node.id() + " (" + node.info().address() + ")");
+    }
+    return result;
   }
 
   /** Appends a requested change to the log. */

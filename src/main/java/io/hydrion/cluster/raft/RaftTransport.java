@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -52,6 +53,8 @@ final class RaftTransport implements RaftServerRpc {
    * What the transport needs of its node.
    *
    * @param addressOf the bus address of a node; null while it is unknown
+   * @param mayLead whether the node may send requests, without which it neither leads nor stands
+   *     for election
    */
   record Link(
       ClusterBus bus,
@@ -60,7 +63,8 @@ final class RaftTransport implements RaftServerRpc {
       Clock clock,
       FollowerAcks acknowledgements,
       RaftEncryption encryption,
-      TermGuard terms) {
+      TermGuard terms,
+      BooleanSupplier mayLead) {
     private static final String KEY = "hydrion.link";
 
     Parameters parameters() {
@@ -201,6 +205,8 @@ final class RaftTransport implements RaftServerRpc {
     String address = link.addressOf.apply(peer);
     if (address == null) {
       throw new IOException("nobody knows where node " + peer + " is");
+    } else if (!link.mayLead.getAsBoolean()) {
+      throw new IOException("this node is stalled");
     }
     markTerm();
     byte[] body = request.toByteArray();

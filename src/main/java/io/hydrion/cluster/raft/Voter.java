@@ -10,10 +10,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -62,6 +65,9 @@ public final class Voter implements AutoCloseable {
   private final FollowerAcks acknowledgements;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
+
+  /** The calls that Ratis has neither committed nor failed; it bounds their number. */
+  private final NavigableSet<Long> proposals = new ConcurrentSkipListSet<>();
 
   /** How a node becomes a voter. */
   public enum Start {
@@ -313,18 +319,28 @@ public final class Voter implements AutoCloseable {
             .orElse(FollowerAcks.NEVER);
   }
 
+  /** The number of the oldest proposal that has no outcome yet; 0: none. */
+  long oldestProposal() {
+    return Objects.requireNonNullElse(proposals.ceiling(0L), 0L);
+  }
+
   private CompletableFuture<Message> submit(Message message) {
+    long call = calls.incrementAndGet();
     RaftClientRequest request =
         RaftClientRequest.newBuilder()
             .setClientId(client)
             .setServerId(id)
             .setGroupId(group)
-            .setCallId(calls.incrementAndGet())
+            .setCallId(call)
             .setMessage(message)
             .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
-      return server.submitClientRequestAsync(request).thenCompose(Voter::content);
+      CompletableFuture<RaftClientReply> reply = server.submitClientRequestAsync(request);
+      proposals.add(call);
+      return reply
+          .whenComplete((done, failure) -> proposals.remove(call))
+          .thenCompose(Voter::content);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -69,6 +70,7 @@ public final class Voters {
   private final BiConsumer<String, Topology> listener;
 
   private volatile @Nullable Voter voter;
+  private volatile BooleanSupplier mayLead = () -> true;
   private boolean isClosed;
 
   private final AtomicBoolean isChecking = new AtomicBoolean();
@@ -104,6 +106,18 @@ public final class Voters {
     checkedNanos = clock.nanos();
   }
 
+  /** Sets what tells whether the node is fit to lead. While it is not, others elect a leader. */
+  public void setMayLead(BooleanSupplier value) {
+    mayLead = value;
+  }
+
+  /** The number of the oldest uncommitted proposal, if another voter could lead; otherwise 0. */
+  public long oldestProposal() {
+    Voter current = voter();
+    long oldest = current == null ? 0 : current.oldestProposal();
+    return current != null && oldest != 0 && current.voters().size() > 1 ? oldest : 0;
+  }
+
   /** The voter of this cluster; null when this node has none. */
   public @Nullable Voter voter() {
     Voter current = voter;
@@ -134,7 +148,8 @@ public final class Voters {
                 clock,
                 new FollowerAcks(),
                 encryption,
-                new TermGuard(directory, group)),
+                new TermGuard(directory, group),
+                () -> mayLead.getAsBoolean()),
             topology -> listener.accept(of, topology));
     try {
       next.start();

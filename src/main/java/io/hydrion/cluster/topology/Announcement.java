@@ -18,18 +18,35 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
-/** The information that a node announces to the others, based on its settings. */
+/** The information that a node announces to the others, based on its settings. Thread-safe. */
 public final class Announcement {
   private static final int BUS_PORT_DISTANCE = 10_000;
 
-  private Announcement() {}
+  private final Settings settings;
+  private final Supplier<List<InetAddress>> seeds;
 
-  public static NodeInfo of(Settings settings) {
+  /** Guarded by this. */
+  private @Nullable String ownHost;
+
+  /**
+   * @param seeds their addresses; asked once, and only without {@code cluster-announce-ip}
+   */
+  public Announcement(Settings settings, Supplier<List<InetAddress>> seeds) {
+    this.settings = settings;
+    this.seeds = seeds;
+  }
+
+  /** What the settings say now. */
+  public NodeInfo info() {
     int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
     return new NodeInfo(
-        host(settings),
+        host(),
         Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
         plainPort,
         tlsPort,
@@ -53,8 +70,12 @@ public final class Announcement {
     return port == 0 ? otherwise : port;
   }
 
-  private static String host(Settings settings) {
-    String announced = settings.get(CLUSTER_ANNOUNCE_IP);
-    return announced.isEmpty() ? Addresses.reachable(settings.get(BIND)) : announced;
+  private synchronized String host() {
+    if (!settings.get(CLUSTER_ANNOUNCE_IP).isEmpty()) {
+      return settings.get(CLUSTER_ANNOUNCE_IP);
+    } else if (ownHost == null) {
+      ownHost = Addresses.reachable(settings.get(BIND), seeds.get());
+    }
+    return ownHost;
   }
 }

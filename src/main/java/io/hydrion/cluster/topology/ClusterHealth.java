@@ -23,15 +23,10 @@ public record ClusterHealth(
 
   /** For a node that does not hear from a leader. */
   public static final ClusterHealth NO_LEADER =
-      new ClusterHealth(
-          "",
-          List.of(),
-          -1,
-          Map.of(),
-          List.of(
-              "This node does not reach a leader, which needs a majority of the voters. Start the"
-                  + " nodes that are down. If they are lost for good, run hydrion cluster"
-                  + " recover."));
+      withoutLeader(
+          "This node does not reach a leader, which needs a majority of the voters. They may be"
+              + " serving beyond a broken network: ask another node. Start those that are down."
+              + " If they are lost for good, read docs/disasters.md.");
 
   /** For nodes in one process, which need no leader. */
   public static final ClusterHealth LOCAL =
@@ -42,6 +37,10 @@ public record ClusterHealth(
     leader = Printable.host(leader);
     voters = voters.stream().map(Printable::host).toList();
     problems = problems.stream().map(Printable::line).toList();
+  }
+
+  public static ClusterHealth withoutLeader(String problem) {
+    return new ClusterHealth("", List.of(), -1, Map.of(), List.of(problem));
   }
 
   /** With one more problem, which only this node knows of. */

@@ -72,6 +72,14 @@ public final class LocalQuorum implements MetadataQuorum {
     return service == null ? 0 : service.offset();
   }
 
+  /** No leader finds out which replicas are in sync. */
+  @Override
+  public boolean isSynced(Node replica) {
+    return services.get(replica.id()) instanceof Service service
+        ? service.isSynced()
+        : replica.isInSync();
+  }
+
   @Override
   public ClusterHealth health() {
     ClusterHealth health = ClusterHealth.LOCAL;

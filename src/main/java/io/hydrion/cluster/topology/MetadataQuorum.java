@@ -41,6 +41,9 @@ public interface MetadataQuorum extends AutoCloseable {
     /** The replication offset of this node. */
     long offset();
 
+    /** Whether this node, as a replica, has received the data of its shard. */
+    boolean isSynced();
+
     /**
      * What is wrong with this node, and what ends it; all nodes show it. Each text continues a
      * sentence that begins with the node's address.
@@ -72,6 +75,16 @@ public interface MetadataQuorum extends AutoCloseable {
    */
   default boolean isInGracePeriod() {
     return false;
+  }
+
+  /** Why it has no such confirmation, as a clause. */
+  default String leaseProblem() {
+    return "it has no lease";
+  }
+
+  /** Whether a replica has its primary's data, so that clients may be sent to it. */
+  default boolean isSynced(Node replica) {
+    return replica.isInSync();
   }
 
   /** Whether this node has had no lease since it started, or is giving it up to stop. */

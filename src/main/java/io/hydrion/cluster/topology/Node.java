@@ -36,6 +36,11 @@ public record Node(
     return primary == null;
   }
 
+  /** Where messages for this node go, and reach no other. */
+  public String busAddress() {
+    return info.busAddress(id);
+  }
+
   Node withFailed(boolean failed) {
     return new Node(id, info, primary, isInSync, failed, configEpoch, departureOffset);
   }

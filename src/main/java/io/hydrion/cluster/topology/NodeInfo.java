@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param tlsPort for clients with TLS; 0: none
  * @param busPort for other nodes
  * @param hostname as announced; empty: none
- * @param zone its failure domain, such as a data center; empty: unknown
+ * @param zone its failure domain, such as a data center; empty: its host
  * @param weight its capacity, which determines its share of the slots; 0: it gets none
  *     automatically
  * @param refusesFailover whether, as a replica, it takes over only when an operator says so
@@ -30,6 +30,9 @@ public record NodeInfo(
     int weight,
     boolean refusesFailover,
     @Nullable ClusterVersions versions) {
+  /** Enough to tell a node from one that had its address before. Gossip repeats it often. */
+  private static final int ID_PREFIX = 8;
+
   /** CLUSTER NODES and redirections show the names as they are. A lone port is a plain one. */
   public NodeInfo {
     host = Printable.host(host);
@@ -95,6 +98,21 @@ public record NodeInfo(
   /** Where other nodes reach it, as {@code host:port}. */
   public String busAddress() {
     return host + ':' + busPort;
+  }
+
+  /** As {@link #busAddress()}, for messages that only the node with this id may get. */
+  public String busAddress(String id) {
+    return addressOf(id, busAddress());
+  }
+
+  /** Puts the beginning of a node's id before its bus address: {@code id@host:port}. */
+  public static String addressOf(String id, String busAddress) {
+    return id.substring(0, Math.min(id.length(), ID_PREFIX)) + '@' + busAddress;
+  }
+
+  /** What fails together with it: its zone, or else its host. */
+  public String failureDomain() {
+    return zone.isEmpty() ? host : zone;
   }
 
   /** As {@code host:port}. */

@@ -297,14 +297,10 @@ public final class Topology {
     if (primary != null && primary.hasFailed()) {
       return false;
     }
-    // A primary knows its replicas by address, so the new one can make the old one seem in sync.
-    return nodes.values().stream()
-        .filter(node -> !node.hasFailed() && node.info().port() == old.info().port())
-        .filter(node -> node.info().host().equals(old.info().host()))
-        .anyMatch(
-            node ->
-                !old.isInSync()
-                    || (node.isInSync() && Objects.equals(node.primary(), old.primary())));
+    return !old.isInSync()
+        && nodes.values().stream()
+            .anyMatch(
+                node -> !node.hasFailed() && node.info().address().equals(old.info().address()));
   }
 
   /**

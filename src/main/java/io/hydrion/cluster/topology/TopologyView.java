@@ -30,7 +30,7 @@ public final class TopologyView {
     replicasInSync =
         topology.replicas(id).stream()
             .filter(Node::isInSync)
-            .map(replica -> replica.info().address())
+            .map(Node::id)
             .collect(Collectors.toUnmodifiableSet());
     int covered = 0;
     int others = 0;
@@ -63,7 +63,7 @@ public final class TopologyView {
     return hasLeft;
   }
 
-  /** The node's replicas that may take over, as {@code host:port}. */
+  /** The node's replicas that may take over, by their ids. */
   public Set<String> replicasInSync() {
     return replicasInSync;
   }

@@ -3,6 +3,7 @@ package io.hydrion.command.cluster;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
 import static io.hydrion.commandspec.CommandFlags.NO_MULTI;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 import static java.util.Objects.requireNonNull;
 
@@ -90,7 +91,8 @@ public final class ClusterCommands {
     return (request, out) -> {
       Cluster cluster = currentCluster.get();
       if (cluster == null) {
-        out.error(Errors.CLUSTER_DISABLED);
+        out.error(
+            request.settings().get(CLUSTER_ENABLED) ? Errors.LOADING : Errors.CLUSTER_DISABLED);
       } else {
         action.run(cluster, request, out);
       }

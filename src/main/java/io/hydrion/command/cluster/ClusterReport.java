@@ -143,6 +143,7 @@ final class ClusterReport {
     line(text, "cluster_stats_messages_received", 0);
     line(text, "total_cluster_links_buffer_limit_exceeded", 0);
     ClusterHealth health = cluster.quorum().health();
+    line(text, "cluster_ready", cluster.unready() == null ? 1 : 0);
     line(text, "cluster_version", topology.version());
     line(text, "cluster_leader", health.leader());
     line(text, "cluster_voters", String.join(",", health.voters()));
@@ -297,7 +298,7 @@ final class ClusterReport {
     for (Range range : ranges) {
       List<Node> nodes = new ArrayList<>(List.of(range.owner));
       for (Node replica : topology.replicas(range.owner.id())) {
-        if (!replica.hasFailed()) {
+        if (!replica.hasFailed() && cluster.quorum().isSynced(replica)) {
           nodes.add(replica);
         }
       }
@@ -388,12 +389,12 @@ final class ClusterReport {
             ? replication.history().offset()
             : cluster.quorum().offset(node.id()));
     out.bulk("health");
-    out.bulk(health(node));
+    out.bulk(health(cluster, node));
   }
 
   /** A replica that is not in sync may not become the primary, and clients should not read it. */
-  private static String health(Node node) {
-    boolean isWhole = node.isPrimary() || node.isInSync();
+  private static String health(Cluster cluster, Node node) {
+    boolean isWhole = node.isPrimary() || cluster.quorum().isSynced(node);
     return node.hasFailed() ? "fail" : isWhole ? "online" : "loading";
   }
 

@@ -149,7 +149,9 @@ public final class ConnectionCommands {
               + " sure your configuration is correct?");
     } else if (authenticate(
         request, request.argc() == 2 ? "default" : request.text(1), request.argc() - 1, login)) {
-      out.simple(isNode && login != null ? login.confirmation() : "OK");
+      String confirmation =
+          isNode && login != null ? login.confirm(request.copy(request.argc() - 1)) : null;
+      out.simple(confirmation == null ? "OK" : confirmation);
     } else {
       out.error(WRONG_PASSWORD);
     }
@@ -186,7 +188,7 @@ public final class ConnectionCommands {
           "RATELIMIT too many failed logins from this address, retry outside a transaction");
     }
     byte[] secret = request.copy(password);
-    boolean isProven = name.equals(Users.NODE) && login != null && login.isProof(secret);
+    boolean isProven = name.equals(Users.NODE) && login != null && login.confirm(secret) != null;
     User user = isProven ? users(request).node() : users(request).login(name, secret);
     if (user == null) {
       Authorization.refusedLogin(request, name);

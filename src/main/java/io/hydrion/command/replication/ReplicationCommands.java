@@ -6,6 +6,8 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.acl.RuleException;
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.Offload;
 import io.hydrion.event.service.EventService;
 import io.hydrion.execution.CommandDefinition;
@@ -33,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Commands for replicas and their primaries. */
 public final class ReplicationCommands {
+  private static final String OTHER_NODE = "ERR This is another node";
   private static final Logger LOG = LogManager.getLogger(ReplicationCommands.class);
 
   private final ServerContext context;
@@ -40,13 +43,16 @@ public final class ReplicationCommands {
   private final DatasetLoader loading;
   private final EventService events;
   private final Supplier<@Nullable Cluster> currentCluster;
+  private final Supplier<@Nullable SlotMigrations> migrations;
 
   public ReplicationCommands(
       ServerContext context,
       Replication replication,
       DatasetLoader loading,
       EventService events,
-      Supplier<@Nullable Cluster> currentCluster) {
+      Supplier<@Nullable Cluster> currentCluster,
+      Supplier<@Nullable SlotMigrations> migrations) {
+    this.migrations = migrations;
     this.context = context;
     this.replication = replication;
     this.loading = loading;
@@ -163,6 +169,11 @@ public final class ReplicationCommands {
       out.ok();
       return;
     } else if (request.argc() == 3
+        && request.is(1, "pause-moves")
+        && migrations.get() instanceof SlotMigrations moves) {
+      out.integer(moves.pause(request.session()) ? 1 : 0);
+      return;
+    } else if (request.argc() == 3
         && request.is(1, "restoring")
         && !request.session().isHttp
         && request.session().peer() == Session.Peer.CLIENT) {
@@ -193,6 +204,11 @@ public final class ReplicationCommands {
   private boolean configureNode(Request request) {
     Session node = request.session();
     switch (request.text(1).toLowerCase(Locale.ROOT)) {
+      case "cluster-id" -> {
+        if (!isNode(request.text(2))) {
+          throw new CommandError(OTHER_NODE);
+        }
+      }
       case "cluster-epoch" ->
           node.cluster()
               .setPeerEpoch(new ClusterState.Epoch(request.integer(2), context.clock().nanos()));
@@ -274,12 +290,13 @@ public final class ReplicationCommands {
         }
         return null;
       case "cluster-primary":
-        Cluster cluster = currentCluster.get();
-        return cluster != null && cluster.id().equals(request.text(value))
-            ? null
-            : "ERR This is another node";
+        return isNode(request.text(value)) ? null : OTHER_NODE;
       case "cluster-replica":
-        return hasReplica(request.text(value)) ? null : "ERR That is no replica of this node";
+        if (!(findReplica(request.text(value)) instanceof Node node)) {
+          return "ERR That is no replica of this node";
+        }
+        replica.setNodeId(node.id());
+        return null;
       case "cluster-includes":
         return includes(request.text(value)) ? null : "ERR This node lacks some of that";
       case "cluster-events":
@@ -293,11 +310,21 @@ public final class ReplicationCommands {
     }
   }
 
-  private boolean hasReplica(String id) {
-    Cluster cluster = currentCluster.get();
-    return cluster != null
-        && cluster.view().topology().replicas(cluster.id()).stream()
-            .anyMatch(node -> node.id().equals(id));
+  private boolean isNode(String id) {
+    return currentCluster.get() instanceof Cluster cluster && cluster.id().equals(id);
+  }
+
+  /**
+   * The replica {@code id@host:port}, or null. The address is the one that it announces, which
+   * tells it from a server on a copy of its directory.
+   */
+  private @Nullable Node findReplica(String name) {
+    return currentCluster.get() instanceof Cluster cluster
+        ? cluster.view().topology().replicas(cluster.id()).stream()
+            .filter(node -> name.equals(node.id() + '@' + node.info().address()))
+            .findFirst()
+            .orElse(null)
+        : null;
   }
 
   /** Whether this server has all changes up to {@code <replication id>:<offset>}. */

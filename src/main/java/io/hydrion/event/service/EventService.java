@@ -213,6 +213,11 @@ public final class EventService implements AutoCloseable {
     return store;
   }
 
+  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  public long currentTurn() {
+    return ifOpen() instanceof EventStore open ? new StoreReplication(open).currentTurn() : 0;
+  }
+
   private EventStore open() throws IOException {
     lock.lock();
     try {

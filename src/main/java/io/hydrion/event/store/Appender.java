@@ -83,6 +83,7 @@ final class Appender {
 
   private final Queue<AppendRequest> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong waiting = new AtomicLong();
+  private final AtomicLong turn = new AtomicLong(1);
 
   /** The number of turns whose callers have not all been notified yet. */
   private final AtomicInteger telling = new AtomicInteger();
@@ -170,6 +171,11 @@ final class Appender {
 
   void setRouter(StreamRouter value) {
     router = value;
+  }
+
+  /** The number of the turn that is being taken; 0: none. */
+  long currentTurn() {
+    return turns.isLocked() ? turn.get() : 0;
   }
 
   /** As {@link #end}, once the current turn is over. */
@@ -326,6 +332,7 @@ final class Appender {
   boolean runOnce() {
     turns.lock();
     try {
+      turn.incrementAndGet();
       return takeTurn();
     } finally {
       turns.unlock();

@@ -238,6 +238,11 @@ public final class StoreReplication {
     return store.appender.awaitEnd();
   }
 
+  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  public long currentTurn() {
+    return store.appender.currentTurn();
+  }
+
   /**
    * As {@link #records}, but keeps only those of some streams: no outdated snapshots or retentions,
    * and nothing from before a {@link #reset}.

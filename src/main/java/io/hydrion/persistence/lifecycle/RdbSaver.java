@@ -1,5 +1,6 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.SAVE;
@@ -15,6 +16,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.protocol.Errors;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -249,7 +251,15 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Whether save points are configured and in force. */
   public boolean isSavingWanted() {
-    return keepsData && !settings.get(SAVE).isEmpty();
+    return keepsData && !settings.get(SAVE).isEmpty() && !wouldWasteDisk();
+  }
+
+  /** Beside the log, which a start prefers, a snapshot would be a third copy of data on disk. */
+  private boolean wouldWasteDisk() {
+    return settings.get(APPENDONLY)
+        && !settings.isExplicit(SAVE)
+        && settings.text(SAVE).equals(SAVE.defaultText())
+        && context.keyspace().stores().all().stream().anyMatch(NamedStore::isTiered);
   }
 
   /**

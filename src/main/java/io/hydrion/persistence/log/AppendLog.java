@@ -506,6 +506,23 @@ public final class AppendLog implements Closeable {
     return 2L * BUFFER;
   }
 
+  /**
+   * Identifies the write or sync that is due or running, so that one which hangs can be found; 0 if
+   * there is none, or the log has failed. Takes no lock.
+   */
+  public long oldestTask() {
+    long written = writer.written();
+    if (health.failure() != null) {
+      return 0;
+    }
+    return writer.isSyncing() ? -1 - writer.synced() : buffer.end() > written ? 1 + written : 0;
+  }
+
+  /** How many bytes that task may cover. */
+  public long pendingBytes() {
+    return buffer.end() - (writer.isSyncing() ? writer.synced() : writer.written());
+  }
+
   public long writtenPosition() {
     return writer.written();
   }

@@ -87,12 +87,13 @@ public final class Journal {
   @GuardedBy("lock")
   private int database = -1;
 
-  /** Where the latest commands that change no key begin and end in the stream. */
-  @GuardedBy("lock")
-  private long toldFrom = -1;
+  /** A part of the stream. */
+  private record Range(long from, long to) {
+    static final Range NONE = new Range(-1, -1);
+  }
 
-  @GuardedBy("lock")
-  private long toldTo = -1;
+  /** The latest commands that change no key. */
+  private volatile Range told = Range.NONE;
 
   /** Whether there is a reader: otherwise nothing needs to be appended. */
   public boolean isRead() {
@@ -134,14 +135,14 @@ public final class Journal {
     }
   }
 
-  /** The {@link #offset} after the last record that may have changed a key. */
+  /**
+   * The {@link #offset} after the last record that may have changed a key, or a later one. Does not
+   * wait for a record that is being written.
+   */
   public long changedOffset() {
-    lock.lock();
-    try {
-      return offset == toldTo ? toldFrom : offset;
-    } finally {
-      lock.unlock();
-    }
+    long end = offset;
+    Range last = told;
+    return end == last.to ? last.from : end;
   }
 
   /** The append log; null while there is none. */
@@ -223,7 +224,7 @@ public final class Journal {
     try {
       isFollowing = true;
       offset = at;
-      toldTo = -1;
+      told = Range.NONE;
       database = selected;
     } finally {
       lock.unlock();
@@ -264,9 +265,8 @@ public final class Journal {
     lock.lock();
     try {
       if (!isFollowing) {
-        toldFrom = offset == toldTo ? toldFrom : offset;
+        told = new Range(changedOffset(), offset + (readers.isEmpty() ? 1 : command.length));
         notifyReaders(command, 0, command.length);
-        toldTo = offset;
       }
     } finally {
       lock.unlock();

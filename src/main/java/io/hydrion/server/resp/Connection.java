@@ -638,7 +638,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void flushAfter(CompletionStage<?> task) {
-    if (!isFlushDeferred && !task.toCompletableFuture().isDone()) {
+    // Another node sends only so much before it needs its replies.
+    boolean mayWait = !isFlushDeferred || session.peer() == Session.Peer.NODE;
+    if (mayWait && !task.toCompletableFuture().isDone()) {
       awaitedTasks.incrementAndGet();
       task.thenRun(
           () -> {
@@ -973,6 +975,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   @Override
   public int ioThread() {
     return loop.worker.stats().ioThread;
+  }
+
+  Session session() {
+    return session;
   }
 
   EventLoop eventLoop() {

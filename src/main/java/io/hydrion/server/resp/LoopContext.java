@@ -15,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /** What the connections of one event loop share. */
@@ -59,6 +60,9 @@ final class LoopContext {
 
   /** The log position that the newest replies wait for. */
   private long heldPosition;
+
+  /** The number of the oldest ping that the loop has not answered; 0: none. */
+  final AtomicLong ping = new AtomicLong();
 
   private final AppendLogService durability;
   private final Clock clock;

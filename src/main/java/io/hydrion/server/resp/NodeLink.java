@@ -14,6 +14,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Replies;
 import io.hydrion.server.Backend;
+import io.hydrion.session.AdmissionControl;
 import io.hydrion.session.ClusterState;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
@@ -56,6 +57,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private record Expected(
       int skipped, int bytes, boolean isPooled, Consumer<@Nullable OwnedBytes> then) {}
 
+  private final String id;
   private final String node;
   private final boolean isResp3;
   private final Settings settings;
@@ -95,9 +97,11 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private int skipped;
 
   /**
+   * @param id of the other node
    * @param node its address
    */
-  NodeLink(Backend backend, String node, boolean isResp3) {
+  NodeLink(Backend backend, String id, String node, boolean isResp3) {
+    this.id = id;
     this.node = node;
     this.isResp3 = isResp3;
     settings = backend.settings();
@@ -241,6 +245,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       }
       channel = ctx.channel();
     }
+    ctx.write(Unpooled.wrappedBuffer(Bytes.of(AdmissionControl.NODE_GREETING)), ctx.voidPromise());
     if (NodeLogin.isOn(settings)) {
       String nonce = NodeLogin.nonce();
       exchange(
@@ -279,10 +284,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private void greet() {
     sendFirst(
         List.of(
-            new Expected(1, 0, false, this::checkAccepted),
+            new Expected(1, 0, false, this::checkStatus),
+            new Expected(0, 0, false, this::checkAccepted),
             new Expected(0, 0, false, this::takeClientId)),
         hello(),
         impersonate("", "", ClusterState.Acks.DEFAULT),
+        command("REPLCONF", "cluster-id", id),
         command("CLIENT", "ID"));
   }
 
@@ -324,7 +331,12 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         planFlush();
       }
       accepted.complete(true);
-    } else if (reply != null) {
+    }
+    checkStatus(reply);
+  }
+
+  private void checkStatus(@Nullable OwnedBytes reply) {
+    if (reply != null && reply.array()[0] != '+') {
       abandon(Bytes.string(reply.toBytes()).strip());
     }
   }

@@ -2,7 +2,7 @@ package io.hydrion.server.resp;
 
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
-import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.server.Backend;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.tls.Tls;
@@ -40,9 +40,13 @@ final class NodeLinks implements ForwardingTransport {
 
   private final Map<NodeLink, Key> open = new ConcurrentHashMap<>();
 
-  private record Key(EventLoop loop, String host, int port, boolean isResp3) {
-    boolean leadsTo(NodeInfo node) {
-      return port == node.port() && host.equals(node.host());
+  private record Key(EventLoop loop, String id, String host, int port, boolean isResp3) {
+    Key(EventLoop loop, Node to, boolean isResp3) {
+      this(loop, to.id(), to.info().host(), to.info().port(), isResp3);
+    }
+
+    boolean leadsTo(Node node) {
+      return id.equals(node.id()) && port == node.info().port() && host.equals(node.info().host());
     }
 
     String address() {
@@ -60,8 +64,8 @@ final class NodeLinks implements ForwardingTransport {
     return output instanceof Connection client ? client.eventLoop() : otherClientsLoop;
   }
 
-  private Key key(ForwardedClient caller, NodeInfo to) {
-    return new Key(loop(caller.output()), to.host(), to.port(), caller.isResp3());
+  private Key key(ForwardedClient caller, Node to) {
+    return new Key(loop(caller.output()), to, caller.isResp3());
   }
 
   /** Runs a task on a loop; false if that has shut down with the server. */
@@ -75,7 +79,7 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   @Override
-  public Sender pooled(ForwardedClient client, NodeInfo to, boolean isBrief) {
+  public Sender pooled(ForwardedClient client, Node to, boolean isBrief) {
     Key key = key(client, to);
     LinkPool pool = pools.computeIfAbsent(key, this::newPool);
     return (caller, epoch, bytes, count, then) -> {
@@ -94,20 +98,20 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   @Override
-  public Link dedicated(ForwardedClient caller, NodeInfo to) {
+  public Link dedicated(ForwardedClient caller, Node to) {
     return link(
         dedicated.computeIfAbsent(caller.output(), any -> new ConcurrentHashMap<>()),
         key(caller, to));
   }
 
   @Override
-  public Sender forMessages(NodeInfo to) {
-    return link(forMessages, new Key(otherClientsLoop, to.host(), to.port(), false));
+  public Sender forMessages(Node to) {
+    return link(forMessages, new Key(otherClientsLoop, to, false));
   }
 
   @Override
-  public Link listen(NodeInfo to, Consumer<byte[]> pushes) {
-    NodeLink link = connect(new Key(otherClientsLoop, to.host(), to.port(), true));
+  public Link listen(Node to, Consumer<byte[]> pushes) {
+    NodeLink link = connect(new Key(otherClientsLoop, to, true));
     link.setPushes(pushes);
     return link;
   }
@@ -122,7 +126,7 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   private NodeLink connect(Key key) {
-    NodeLink link = new NodeLink(backend, key.address(), key.isResp3);
+    NodeLink link = new NodeLink(backend, key.id, key.address(), key.isResp3);
     open.put(link, key);
     new Bootstrap()
         .group(key.loop)
@@ -176,7 +180,7 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   @Override
-  public void disconnect(NodeInfo node) {
+  public void disconnect(Node node) {
     pools.keySet().removeIf(key -> key.leadsTo(node));
     open.forEach(
         (link, key) -> {

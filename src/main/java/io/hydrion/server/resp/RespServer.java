@@ -65,6 +65,8 @@ import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +77,8 @@ public final class RespServer implements AutoCloseable {
 
   /** How often clients are checked. */
   private static final long CHECK_MILLIS = 1000;
+
+  private static final long PING_MILLIS = 250;
 
   private final Backend backend;
   private final Settings settings;
@@ -89,6 +93,8 @@ public final class RespServer implements AutoCloseable {
   private @Nullable Channel unixListener;
   private @Nullable Path unixSocket;
   private volatile int port;
+  private volatile long nextPingMillis = Long.MAX_VALUE;
+  private final AtomicLong pings = new AtomicLong();
 
   /** Creates the event loops; {@link #listen} starts accepting connections. */
   public RespServer(Backend backend) {
@@ -162,6 +168,7 @@ public final class RespServer implements AutoCloseable {
     settings.onChange(PORT, portHook);
     settings.onChange(TLS_PORT, portHook);
     backend.timers().every(CHECK_MILLIS, this::checkClients);
+    nextPingMillis = Long.MIN_VALUE;
   }
 
   /**
@@ -349,6 +356,17 @@ public final class RespServer implements AutoCloseable {
         addresses.isLoopback()
             || (settings.get(CLUSTER_ENABLED)
                 && Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
+    boolean hasTlsPeers = Tls.encryptsPeers(settings);
+    Supplier<Session> beginProvisionally =
+        () -> {
+          Connection connection = Connection.begin(backend, context, channel, addresses);
+          channel
+              .pipeline()
+              .addLast(
+                  new ReservedPlaceGate(backend.admission(), connection.session(), hasTlsPeers),
+                  connection);
+          return connection.session();
+        };
     String refusal =
         backend
             .admission()
@@ -358,7 +376,8 @@ public final class RespServer implements AutoCloseable {
                 () ->
                     channel
                         .pipeline()
-                        .addLast(Connection.begin(backend, context, channel, addresses)));
+                        .addLast(Connection.begin(backend, context, channel, addresses)),
+                isTls && !hasTlsPeers ? null : beginProvisionally);
     if (isTls && !backend.tls().accept(channel, Tls.Role.RESP_SERVER, refusal)) {
       channel.close();
     } else if (refusal != null) {
@@ -369,7 +388,7 @@ public final class RespServer implements AutoCloseable {
       refuse(channel, refusal);
     } else if (isTls) {
       TlsMeter.install(channel);
-    } else if (settings.get(CLUSTER_ENABLED) && Tls.encryptsPeers(settings)) {
+    } else if (settings.get(CLUSTER_ENABLED) && hasTlsPeers) {
       channel.pipeline().addFirst(new TlsDetector(backend.tls(), () -> TlsMeter.install(channel)));
     }
   }
@@ -398,6 +417,30 @@ public final class RespServer implements AutoCloseable {
     } catch (RuntimeException | AssertionError e) {
       LOG.error("the periodic check of clients failed", e);
     }
+  }
+
+  private void ping(EventLoop loop, LoopContext context) {
+    if (context.ping.compareAndSet(0, pings.incrementAndGet()) && !loop.isShuttingDown()) {
+      loop.execute(() -> context.ping.set(0));
+    }
+  }
+
+  /**
+   * Pings the event loops now and then, once it listens. For one thread.
+   *
+   * @return the number of the oldest ping that has no answer yet; 0: none
+   */
+  public long pingLoops() {
+    long now = backend.context().clock().monotonicMillis();
+    if (now >= nextPingMillis) {
+      nextPingMillis = now + PING_MILLIS;
+      contexts.forEach(this::ping);
+    }
+    return contexts.values().stream()
+        .mapToLong(context -> context.ping.get())
+        .filter(number -> number != 0)
+        .min()
+        .orElse(0);
   }
 
   /** Closes clients that have been idle for longer than the timeout. */

@@ -1,6 +1,7 @@
 package io.hydrion.store.tier;
 
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.ProcessStats;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -114,7 +115,7 @@ final class RocksEngine implements StorageEngine {
             .setEnableBlobGarbageCollection(true)
             .setBlobGarbageCollectionForceThreshold(0.5)
             .setMaxBackgroundJobs(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 2, 8))
-            .setMaxOpenFiles(512)
+            .setMaxOpenFiles(Math.clamp(ProcessStats.openFilesMax() / 32, 20, 512))
             .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
             .setMaxLogFileSize(1 << 20)
             .setKeepLogFileNum(2)

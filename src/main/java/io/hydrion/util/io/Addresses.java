@@ -1,6 +1,7 @@
 package io.hydrion.util.io;
 
 import io.netty.util.NetUtil;
+import java.net.DatagramSocket;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -8,13 +9,22 @@ import java.net.NetworkInterface;
 import java.net.SocketAddress;
 import java.net.SocketException;
 import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Formats and finds addresses. */
 public final class Addresses {
+  /** Reserved for documentation (RFC 5737), so only a default route leads there. */
+  private static final String BEYOND_DEFAULT_ROUTE = "203.0.113.1";
+
+  private static final int DISCARD_PORT = 9;
+
   private Addresses() {}
 
   /** An address in the form in which CLIENT LIST shows it. */
@@ -64,29 +74,67 @@ public final class Addresses {
   }
 
   /**
-   * An address at which other machines can reach a server of this one.
+   * An address at which other machines can reach a server of this one: the one from which this
+   * machine reaches them, if the server listens there.
    *
-   * @param bound the addresses on which it listens; stars stand for all
+   * @param bound the addresses on which it listens, as the directive {@code bind} has them
+   * @param peers some of those machines, perhaps including this one
    */
-  public static String reachable(List<String> bound) {
-    for (String address : bound) {
-      if (address.indexOf('*') < 0 && !address.startsWith("-") && !address.equals("0.0.0.0")) {
-        return address;
-      }
-    }
+  public static String reachable(List<String> bound, List<InetAddress> peers) {
+    List<String> hosts = bound.stream().map(text -> ListenAddress.of(text).host()).toList();
+    List<InetAddress> listening = hosts.stream().flatMap(host -> resolve(host).stream()).toList();
+    boolean isAnywhere = listening.stream().anyMatch(InetAddress::isAnyLocalAddress);
+    Stream<InetAddress> routes =
+        Stream.concat(peers.stream(), resolve(BEYOND_DEFAULT_ROUTE).stream())
+            .flatMap(peer -> sourceFor(peer).stream());
+    return Stream.of(
+            routes,
+            listening.stream(),
+            isAnywhere ? interfaceAddresses() : Stream.<InetAddress>empty())
+        .flatMap(each -> each)
+        .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
+        .filter(
+            address ->
+                listening.contains(address)
+                    || (isAnywhere
+                        && (address instanceof Inet4Address || !address.isLinkLocalAddress())))
+        .map(InetAddress::getHostAddress)
+        .findFirst()
+        .orElse(isAnywhere || hosts.isEmpty() ? "127.0.0.1" : hosts.getFirst());
+  }
+
+  private static Optional<InetAddress> resolve(String host) {
     try {
-      for (NetworkInterface device : Collections.list(NetworkInterface.getNetworkInterfaces())) {
-        if (device.isUp() && !device.isLoopback()) {
-          for (InetAddress address : Collections.list(device.getInetAddresses())) {
-            if (address instanceof Inet4Address) {
-              return address.getHostAddress();
-            }
-          }
+      return Optional.of(InetAddress.getByName(host));
+    } catch (UnknownHostException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Connecting a datagram socket chooses a route, and sends nothing. */
+  private static Optional<InetAddress> sourceFor(InetAddress peer) {
+    try (DatagramSocket socket = new DatagramSocket()) {
+      socket.connect(new InetSocketAddress(peer, DISCARD_PORT));
+      return Optional.of(socket.getLocalAddress());
+    } catch (SocketException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Oldest interface first: bridges and tunnels are added later. */
+  private static Stream<InetAddress> interfaceAddresses() {
+    List<InetAddress> found = new ArrayList<>();
+    try {
+      List<NetworkInterface> devices = Collections.list(NetworkInterface.getNetworkInterfaces());
+      devices.sort(Comparator.comparingInt(NetworkInterface::getIndex));
+      for (NetworkInterface device : devices) {
+        if (device.isUp()) {
+          found.addAll(Collections.list(device.getInetAddresses()));
         }
       }
     } catch (SocketException e) {
       // As without a network.
     }
-    return "127.0.0.1";
+    return found.stream().filter(address -> address instanceof Inet4Address);
   }
 }

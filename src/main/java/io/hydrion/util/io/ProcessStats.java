@@ -40,6 +40,12 @@ public final class ProcessStats {
     return kilobytes > 0 ? kilobytes * 1024 : availableBytes();
   }
 
+  /** How many files and sockets the process may have open; the maximum if that is not known. */
+  public static long openFilesMax() {
+    long limit = field(SELF.resolve("limits"), "Max open files");
+    return limit > 0 ? limit : Long.MAX_VALUE;
+  }
+
   /** The memory of the container, or else of the machine, in bytes. */
   public static long availableBytes() {
     return ManagementFactory.getOperatingSystemMXBean()

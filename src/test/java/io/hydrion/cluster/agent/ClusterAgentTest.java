@@ -94,9 +94,7 @@ class ClusterAgentTest {
   private static Set<String> allReplicas(ClusterAgent of) {
     return of == null
         ? Set.of()
-        : of.topology().replicas(of.id()).stream()
-            .map(node -> node.info().host() + ":" + node.info().port())
-            .collect(Collectors.toSet());
+        : of.topology().replicas(of.id()).stream().map(Node::id).collect(Collectors.toSet());
   }
 
   private void seedAll() {

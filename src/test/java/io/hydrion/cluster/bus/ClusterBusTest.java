@@ -19,6 +19,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -81,6 +82,34 @@ class ClusterBusTest {
       assertThat(text(answers.get(i).get())).isEqualTo("to you " + i);
     }
     assertThat(text(ask(b, a, Kind.HELLO, "me").get())).isEqualTo("to me");
+  }
+
+  @Test
+  void messagesForOneNode_doNotReachAnotherAtItsAddress() throws Exception {
+    ClusterBus a = bus("secret", null);
+    String address = "@127.0.0.1:" + bus("secret", null).port();
+
+    assertThatThrownBy(a.ask("node7" + address, Kind.HELLO, new byte[0], TIMEOUT_MILLIS)::get)
+        .hasMessageContaining("another node has that address");
+    a.ask("node1" + address, Kind.HELLO, new byte[0], TIMEOUT_MILLIS).get();
+    assertThat(answered).hasValue(1);
+  }
+
+  @Test
+  void nodeThatStopsInTheHandshake_isNotSaidToHaveAnotherSecret() throws Exception {
+    try (LogLines log = new LogLines(ClusterBus.class.getName());
+        ServerSocket stopping = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      CompletableFuture<byte[]> answer =
+          bus("secret", null)
+              .ask("127.0.0.1:" + stopping.getLocalPort(), Kind.HELLO, new byte[0], TIMEOUT_MILLIS);
+      try (Socket socket = stopping.accept()) {
+        socket.getOutputStream().write(new byte[32]);
+        socket.getInputStream().readNBytes(64);
+      }
+
+      assertThatThrownBy(answer::get).hasCauseInstanceOf(IOException.class);
+      assertThat(log.lines()).isEmpty();
+    }
   }
 
   /** As from a host that has relayed the handshake of a node. */
@@ -196,8 +225,7 @@ class ClusterBusTest {
       socket.setSoTimeout((int) TIMEOUT_MILLIS);
       assertThat(socket.getInputStream().readNBytes(32)).hasSize(32);
       socket.getOutputStream().write(new byte[64]);
-
-      assertThat(socket.getInputStream().read()).isEqualTo(-1);
+      assertThat(socket.getInputStream().readAllBytes()).isEqualTo(new byte[32]);
     }
   }
 

@@ -47,6 +47,25 @@ class PeerAuthenticatorTest {
   }
 
   @Test
+  void secret_canBeChangedButNotRemoved() {
+    try (Hydrion server = Hydrion.start(node().set("cluster-secret", "old").build())) {
+      assertThat(answers(server, "127.0.0.1", "new")).isFalse();
+
+      server
+          .client()
+          .call("CONFIG", "SET", "cluster-secret", "new", "cluster-secret-alternate", "old");
+      assertThat(answers(server, "127.0.0.1", "new")).isTrue();
+      assertThat(answers(server, "127.0.0.1", "old")).isTrue();
+
+      server.client().call("CONFIG", "SET", "cluster-secret-alternate", "");
+      assertThat(answers(server, "127.0.0.1", "old")).isFalse();
+      assertThat(answers(server, "127.0.0.1", "")).isFalse();
+      assertThatThrownBy(() -> server.client().call("CONFIG", "SET", "cluster-secret", ""))
+          .hasMessageContaining("needs a restart");
+    }
+  }
+
+  @Test
   void restrictedDefaultUser_needsASecret(@TempDir Path directory) throws IOException {
     Path users = Files.writeString(directory.resolve("users.acl"), "user default off\n");
 

@@ -19,12 +19,14 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the leader decides when nodes come and go, one lease after the other. */
 class ControllerTest {
   private static final long LEASE = 1_000_000_000;
 
-  private static final Controller.Rules RULES = new Controller.Rules(LEASE, 1, true, true, true);
+  private static final Controller.Rules RULES =
+      new Controller.Rules(LEASE, 1, true, true, true, nodes -> true);
 
   private Controller controller = new Controller(RULES, 0);
   private final List<String> alive = new ArrayList<>();
@@ -120,6 +122,52 @@ class ControllerTest {
     assertThat(topology.nodes())
         .filteredOn(Node::isPrimary)
         .allSatisfy(node -> assertThat(topology.replicas(node.id())).hasSize(1));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aabbcc", "abcabc", "abccba", "cbaabc", "aaabbb", "aabbccdd", "aaabbc"})
+  void withoutZones_primariesAndTheirReplicasAreOnDifferentHosts(String hosts) throws Exception {
+    for (int i = 0; i < hosts.length(); i++) {
+      infos.put("node" + i, new NodeInfo(hosts.substring(i, i + 1), 1 + i, 100 + i, "", "", 1));
+    }
+    start(0, hosts.length());
+    run(10);
+
+    assertThat(primaries()).isEqualTo(hosts.length() / 2);
+    assertThat(topology.nodes())
+        .filteredOn(node -> !node.isPrimary())
+        .allMatch(node -> !node.info().host().equals(topology.node(node.primary()).info().host()));
+    assertThat(controller.problems(topology, now)).isEmpty();
+  }
+
+  @Test
+  void shardOnOneHost_isAProblem_ifTheClusterHasOthers() throws Exception {
+    for (int i = 0; i < 4; i++) {
+      infos.put("node" + i, new NodeInfo(i < 3 ? "a" : "b", 1 + i, 100 + i, "", "", 1));
+    }
+    start(0, 2);
+    run(10);
+    assertThat(controller.problems(topology, now)).isEmpty();
+
+    start(2, 4);
+    run(10);
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains("all are on host a");
+  }
+
+  @Test
+  void slots_areAssignedOnlyWithAMajorityOfTheSeeds() throws Exception {
+    controller.setRules(
+        new Controller.Rules(LEASE, 1, true, true, true, nodes -> nodes.size() > 3));
+    start(0, 3);
+    run(30);
+    assertThat(topology.slots()).isEmpty();
+
+    start(3, 4);
+    run(5);
+    assertThat(topology.slots()).hasSize(2);
   }
 
   @Test
@@ -245,11 +293,11 @@ class ControllerTest {
     Node old = startPair();
     wipe(old);
     run(15);
-    assertThat(topology.node(old.id())).as("the only replica in sync").isNotNull();
+    assertThat(topology.node(old.id())).as("in sync, as its primary says").isNotNull();
     assertThatThrownBy(() -> topology.with(new TopologyChange.Prune(old.id())))
         .hasMessageContaining("not been replaced");
 
-    following.add("new");
+    following.remove(old.id());
     run(2);
     assertThat(topology.node(old.id())).isNull();
 
@@ -257,17 +305,6 @@ class ControllerTest {
     infos.put(old.id(), new NodeInfo("elsewhere", 1, 2, "", "", 1));
     run(1);
     assertThat(topology.node(old.id())).isNotNull();
-  }
-
-  @Test
-  void wipedReplica_isNotInSyncForItsSuccessorAtItsAddress_soNoPrimaryWaitsForIt()
-      throws Exception {
-    Node old = startPair();
-    wipe(old);
-    following.add("new"); // and the old one, as its primary knows replicas by address
-    run(5);
-    assertThat(topology.node("new").isInSync()).isTrue();
-    assertThat(topology.node(old.id()).isInSync()).isFalse();
   }
 
   @Test
@@ -369,7 +406,7 @@ class ControllerTest {
 
   @Test
   void predecessorsLostWrites_doNotOutrankAReplicaOfItsSuccessor() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 2, true, true, true));
+    controller.setRules(new Controller.Rules(LEASE, 2, true, true, true, nodes -> true));
     start(0, 3);
     run(5);
     String first = topology.owner(0).id();
@@ -554,7 +591,7 @@ class ControllerTest {
 
   @Test
   void lastReportOfADeadPrimary_doesNotVouchForAReplicaThatHasRestartedSince() throws Exception {
-    controller.setRules(new Controller.Rules(10 * LEASE, 1, true, true, true));
+    controller.setRules(new Controller.Rules(10 * LEASE, 1, true, true, true, nodes -> true));
     start(0, 2);
     run(20);
     Node replica = topology.replicas(topology.owner(0).id()).getFirst();
@@ -582,7 +619,8 @@ class ControllerTest {
             true,
             true,
             false);
-    Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, true), now);
+    Controller next =
+        new Controller(new Controller.Rules(LEASE, 1, true, true, true, nodes -> true), now);
 
     assertThat(next.onHeartbeat(copy, topology, now, now)).as("under a new leader").isZero();
     assertThat(controller.onHeartbeat(copy, topology, now, now)).isEqualTo(Controller.STOP);
@@ -630,7 +668,7 @@ class ControllerTest {
   @CsvSource({"true, 100, false", "true, 101, true", "false, 101, false"})
   void replicaThatRefusesWrites_takesOver_onlyIfAcknowledgedWritesMayDependOnIt(
       boolean mayLose, long offset, boolean takesOver) throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 2, true, true, mayLose));
+    controller.setRules(new Controller.Rules(LEASE, 2, true, true, mayLose, nodes -> true));
     start(0, 3);
     run(10);
     String primary = topology.owner(0).id();
@@ -650,7 +688,8 @@ class ControllerTest {
     run(10);
     Node primary = topology.owner(0);
     Node replica = topology.replicas(primary.id()).getFirst();
-    Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, false), now);
+    Controller next =
+        new Controller(new Controller.Rules(LEASE, 1, true, true, false, nodes -> true), now);
     Heartbeat empty =
         new Heartbeat(
             primary.id(),
@@ -693,7 +732,7 @@ class ControllerTest {
 
   @Test
   void surplusReplicas_formANewShard_butTheOneInSyncStays() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 3, true, true, true));
+    controller.setRules(new Controller.Rules(LEASE, 3, true, true, true, nodes -> true));
     start(0, 4);
     run(10);
     following.retainAll(Set.of("node3"));
@@ -704,7 +743,7 @@ class ControllerTest {
           .hasMessageContaining("not a spare");
     }
 
-    controller.setRules(new Controller.Rules(LEASE, 1, true, true, true));
+    controller.setRules(new Controller.Rules(LEASE, 1, true, true, true, nodes -> true));
     run(5);
     assertThat(primaries()).isEqualTo(2);
     assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node3");
@@ -726,7 +765,7 @@ class ControllerTest {
 
   @Test
   void drainedNode_getsTimeToLeave_beforeItBecomesAReplica() throws Exception {
-    controller.setRules(new Controller.Rules(LEASE, 0, true, true, true));
+    controller.setRules(new Controller.Rules(LEASE, 0, true, true, true, nodes -> true));
     start(0, 2);
     run(5);
     infos.put("node1", new NodeInfo("node1", 1, 2, "", "", 0));

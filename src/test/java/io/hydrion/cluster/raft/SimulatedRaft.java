@@ -86,6 +86,7 @@ public final class SimulatedRaft {
   private final String id;
   private final Group group;
   private final StateMachine machine;
+  private final RaftTransport.Link link;
   private final FollowerAcks acknowledgements;
   private final long timeoutNanos;
   private final long timeoutNanosMax;
@@ -111,10 +112,10 @@ public final class SimulatedRaft {
     machine =
         field(builder, "stateMachineRegistry", StateMachine.Registry.class)
             .apply(members.getGroupId());
-    acknowledgements =
+    link =
         field(builder, "parameters", Parameters.class)
-            .getNonNull("hydrion.link", RaftTransport.Link.class)
-            .acknowledgements();
+            .getNonNull("hydrion.link", RaftTransport.Link.class);
+    acknowledgements = link.acknowledgements();
     timeoutNanos = RaftServerConfigKeys.Rpc.timeoutMin(properties).toLong(TimeUnit.NANOSECONDS);
     timeoutNanosMax = RaftServerConfigKeys.Rpc.timeoutMax(properties).toLong(TimeUnit.NANOSECONDS);
     UUID cluster = members.getGroupId().getUuid();
@@ -274,6 +275,11 @@ public final class SimulatedRaft {
     return of.stream().filter(agrees).count() > of.size() / 2;
   }
 
+  /** Such a voter answers heartbeats, but saves neither an entry nor a term. */
+  private boolean isFrozen() {
+    return process.host().isDiskFrozen();
+  }
+
   private boolean hasLeader() {
     return leads() || (leader != null && process.nanos() - heardNanos < timeoutNanos);
   }
@@ -301,8 +307,12 @@ public final class SimulatedRaft {
         each ->
             group.latest.get(each) instanceof SimulatedRaft voter
                 && reaches(voter)
+                && !voter.isFrozen()
                 && isWilling.test(voter);
-    if (group.voters.contains(id) && votes.test(id) && isMajority(group.voters, votes)) {
+    if (link.mayLead().getAsBoolean()
+        && group.voters.contains(id)
+        && votes.test(id)
+        && isMajority(group.voters, votes)) {
       long next = ++group.term;
       group.voters.stream().filter(votes).map(group.latest::get).forEach(voter -> voter.vote(next));
       if (accepted != null && acceptedIndex == group.log.size()) {
@@ -342,7 +352,7 @@ public final class SimulatedRaft {
   }
 
   private void broadcast() {
-    if (!leads()) {
+    if (!leads() || !link.mayLead().getAsBoolean()) {
       return;
     }
     Entry entry = proposed.peek();
@@ -359,7 +369,8 @@ public final class SimulatedRaft {
         send(
             voter,
             () -> {
-              if (!voter.isClosed) {
+              if (!voter.isClosed
+                  && !(voter.isFrozen() && (entry != null || voter.term < sentTerm))) {
                 long theirs = voter.append(id, sentTerm, committed, entry);
                 voter.send(this, () -> replied(each, sentTerm, theirs, sentNanos, entry));
               }
@@ -389,7 +400,7 @@ public final class SimulatedRaft {
   }
 
   private void acknowledged(String voter, long sentTerm, @Nullable Entry entry) {
-    if (entry == null || entry != proposed.peek() || sentTerm != group.term) {
+    if (entry == null || entry != proposed.peek() || sentTerm != group.term || isFrozen()) {
       return;
     }
     entry.holders.add(voter);

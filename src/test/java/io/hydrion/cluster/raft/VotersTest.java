@@ -107,7 +107,8 @@ class VotersTest {
     await().atMost(PATIENCE).until(voter::isLeader);
     first.ballots(voter).begin("b").join();
     voter.setVoters(Set.of("a", "b")).join();
-    Controller.Rules rules = new Controller.Rules(PATIENCE.toNanos(), 0, false, false, true);
+    Controller.Rules rules =
+        new Controller.Rules(PATIENCE.toNanos(), 0, false, false, true, nodes -> true);
     NodeInfo info = new NodeInfo("127.0.0.1", 1, 2, "", "", 1);
     try (SerialExecutor loop = new SerialExecutor("loop")) {
       Leader leader =

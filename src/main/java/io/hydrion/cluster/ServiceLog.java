@@ -1,0 +1,124 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.time.Clock;
+import java.util.List;
+import java.util.Objects;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Logs when a node stops or resumes serving, or changes its role, and why. Thread-safe. */
+final class ServiceLog {
+  private static final Logger LOG = LogManager.getLogger(ServiceLog.class);
+
+  /** It is no news that a node does not serve so soon after its start. */
+  private static final long START_MILLIS = 10_000;
+
+  /** How long a switchover may take. */
+  private static final long SWITCHOVER_MILLIS = 15_000;
+
+  private final Cluster cluster;
+  private final Clock clock;
+  private volatile long switchoverUntilMillis = Long.MIN_VALUE;
+
+  // Confined to check:
+  private @Nullable Long firstCheckMillis;
+  private boolean isServing;
+  private @Nullable String loggedReason;
+
+  ServiceLog(Cluster cluster, Clock clock) {
+    this.cluster = cluster;
+    this.clock = clock;
+  }
+
+  /** One thread calls it several times a second. */
+  void check() {
+    long now = clock.monotonicMillis();
+    firstCheckMillis = Objects.requireNonNullElse(firstCheckMillis, now);
+    if (cluster.isUp()) {
+      if (!isServing) {
+        LOG.info("This node serves, as {}", role(cluster.view().topology()));
+      }
+      isServing = true;
+      loggedReason = null;
+    } else if (!isBrief()
+        && (isServing || loggedReason != null || now - firstCheckMillis > START_MILLIS)) {
+      String reason = reason();
+      if (!reason.equals(loggedReason)) {
+        LOG.warn("This node {}: {}", isServing ? "stops serving" : "does not serve", reason);
+      }
+      isServing = false;
+      loggedReason = reason;
+    }
+  }
+
+  /** Whether commands wait for the next lease, or the node is shutting down. */
+  private boolean isBrief() {
+    return isServing
+        && !cluster.hasMajority()
+        && (cluster.quorum().isInGracePeriod() || cluster.quorum().isStartingOrStopping());
+  }
+
+  private String reason() {
+    Topology topology = cluster.view().topology();
+    List<String> problems = cluster.quorum().health().problems();
+    List<String> failed =
+        topology.nodes().stream()
+            .filter(node -> node.hasFailed() && topology.hasSlots(node.id()))
+            .map(node -> node.info().address())
+            .toList();
+    String reason;
+    if (!cluster.hasMajority()) {
+      reason = cluster.quorum().leaseProblem();
+    } else if (failed.isEmpty()) {
+      reason = "not all slots are assigned";
+    } else {
+      reason = "the slots of " + String.join(", ", failed) + " are down";
+    }
+    // Other problems come from the leader, and are logged if they last.
+    boolean isForming = topology.slots().isEmpty() && !problems.isEmpty();
+    return isForming ? reason + ". " + problems.getFirst() : reason;
+  }
+
+  private String role(Topology topology) {
+    return topology.node(cluster.id()) instanceof Node self
+            && self.primary() instanceof String id
+            && topology.node(id) instanceof Node primary
+        ? "a replica of " + primary.info().address()
+        : "a primary with " + topology.slots(cluster.id()).cardinality() + " slots";
+  }
+
+  void expectSwitchover() {
+    switchoverUntilMillis = clock.monotonicMillis() + SWITCHOVER_MILLIS;
+  }
+
+  /** Called with each new topology. */
+  void roleChanged(TopologyView before, Topology next) {
+    if (!(before.self() instanceof Node old && next.node(old.id()) instanceof Node self)
+        || Objects.equals(old.primary(), self.primary())) {
+      return;
+    }
+    String former = Objects.requireNonNullElse(old.primary(), old.id());
+    String reason = "the cluster or an operator has reassigned it";
+    if (next.node(former) instanceof Node replaced
+        && !replaced.isPrimary()
+        && before.topology().hasSlots(former)
+        && next.slots(Objects.requireNonNull(replaced.primary()))
+            .intersects(before.topology().slots(former))) {
+      boolean isAsked = clock.monotonicMillis() < switchoverUntilMillis;
+      boolean takesPart = old.isPrimary() || self.isPrimary();
+      reason =
+          "the primary "
+              + replaced.info().address()
+              + " has been replaced"
+              + (isAsked
+                  ? " on request"
+                  : takesPart ? ", since it did not answer or had lost data" : "");
+    }
+    switchoverUntilMillis = Long.MIN_VALUE;
+    LOG.info("This node is now {}: {}", role(next), reason);
+  }
+}

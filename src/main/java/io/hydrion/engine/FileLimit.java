@@ -1,0 +1,59 @@
+package io.hydrion.engine;
+
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+
+import io.hydrion.config.Settings;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** Keeps {@code maxclients} so low that clients leave a process the descriptors for its files. */
+final class FileLimit {
+  private static final Logger LOG = LogManager.getLogger(FileLimit.class);
+
+  /** For jars, logs, snapshots, event segments, the disk tier, other nodes and replicas. */
+  private static final int RESERVED_MIN = 256;
+
+  private static final int RESERVED_MAX = 2048;
+
+  /** For each event loop: those of the RESP port and of HTTP have three descriptors each. */
+  private static final int PER_THREAD = 6;
+
+  private FileLimit() {}
+
+  /**
+   * Lowers the setting if need be, and refuses higher values from now on.
+   *
+   * @param limit how many descriptors the process may have
+   * @throws io.hydrion.config.ConfigException when that leaves none for clients
+   */
+  static void apply(Settings settings, long limit) {
+    long reserved =
+        Math.clamp(limit / 8, RESERVED_MIN, RESERVED_MAX)
+            + (long) PER_THREAD * settings.ioThreads();
+    // A client of the proxy may have a connection of its own to another node.
+    int perClient = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_PROXY_PORT) != 0 ? 2 : 1;
+    long most = (limit - reserved) / perClient;
+    if (most < 1) {
+      throw MAXCLIENTS.error(
+          "Your current 'ulimit -n' of %d is not enough for the server to start. Please increase your open file limit to at least %d."
+              .formatted(limit, reserved + perClient));
+    } else if (settings.get(MAXCLIENTS) > most) {
+      LOG.warn(
+          "Current maximum open files is {}. maxclients has been reduced to {} to compensate for"
+              + " low ulimit. If you need higher maxclients increase 'ulimit -n'.",
+          limit,
+          most);
+      settings.update(MAXCLIENTS, Long.toString(most));
+    }
+    settings.onChange(
+        MAXCLIENTS,
+        changed ->
+            settings.get(MAXCLIENTS) <= most
+                ? null
+                : "The operating system is not able to handle the specified number of clients, try"
+                    + " with "
+                    + most);
+  }
+}
