@@ -47,6 +47,7 @@ final class Training {
       SETEX t 100 v
       GET t
       INCR n
+      INCRBYFLOAT f 2.5
       APPEND a xy
       MSET b 1 c 2
       MGET a b c

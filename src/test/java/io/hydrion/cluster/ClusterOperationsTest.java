@@ -184,8 +184,11 @@ class ClusterOperationsTest extends TwoNodes {
 
   @Test
   void log_saysWhenANodeStopsServing_andWhyItsRoleChanges() throws IOException {
-    Hydrion replica = replicaOf(first, Map.of());
     try (LogLines log = new LogLines(ServiceLog.class.getName())) {
+      Hydrion replica = replicaOf(first, Map.of());
+      await()
+          .atMost(PATIENCE)
+          .until(() -> String.join("", log.lines()).contains("This node serves"));
       call(replica, "CLUSTER FAILOVER");
       authority.propose(new TopologyChange.Failed(id(second), true)).join();
 

@@ -218,7 +218,8 @@ public final class Placement {
       Node next =
           Collections.min(
               rest,
-              Comparator.comparing(node -> perZone.getOrDefault(node.info().failureDomain(), 0)));
+              Comparator.comparingInt(
+                  node -> perZone.getOrDefault(node.info().failureDomain(), 0)));
       rest.remove(next);
       chosen.add(next);
       perZone.merge(next.info().failureDomain(), 1, Integer::sum);
@@ -241,7 +242,7 @@ public final class Placement {
     Stream.concat(idle.stream(), primaries.stream().filter(it -> replicas.applyAsInt(it) == fewest))
         .forEach(node -> unpaired.merge(node.info().failureDomain(), 1, Integer::sum));
     Comparator<Node> order =
-        Comparator.comparing(node -> -unpaired.getOrDefault(node.info().failureDomain(), 0));
+        Comparator.comparingInt(node -> -unpaired.getOrDefault(node.info().failureDomain(), 0));
     List<Node> sorted = primaries.stream().sorted(order).toList();
     for (Node node : idle.stream().sorted(order).toList()) {
       if (primaryFor(node, topology, sorted, enough.applyAsInt(node)) instanceof Node primary) {

@@ -518,9 +518,9 @@ public final class AppendLog implements Closeable {
     return writer.isSyncing() ? -1 - writer.synced() : buffer.end() > written ? 1 + written : 0;
   }
 
-  /** How many bytes that task may cover. */
+  /** How many bytes that task may have to bring to the disk. */
   public long pendingBytes() {
-    return buffer.end() - (writer.isSyncing() ? writer.synced() : writer.written());
+    return buffer.end() - writer.synced();
   }
 
   public long writtenPosition() {

@@ -89,7 +89,7 @@ public final class Addresses {
             .flatMap(peer -> sourceFor(peer).stream());
     return Stream.of(
             routes,
-            listening.stream(),
+            listening.stream().filter(Addresses::isOwn),
             isAnywhere ? interfaceAddresses() : Stream.<InetAddress>empty())
         .flatMap(each -> each)
         .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
@@ -108,6 +108,15 @@ public final class Addresses {
       return Optional.of(InetAddress.getByName(host));
     } catch (UnknownHostException e) {
       return Optional.empty();
+    }
+  }
+
+  /** An optional address of {@code bind} may be missing on this machine. */
+  private static boolean isOwn(InetAddress address) {
+    try {
+      return NetworkInterface.getByInetAddress(address) != null;
+    } catch (SocketException e) {
+      return false;
     }
   }
 

@@ -649,14 +649,10 @@ class ControllerTest {
     following.addAll(alive);
     Set<String> voters = Set.of("node0");
     while (voters.size() < 5) {
+      assertThat(topology.slots()).as("with %s", voters).hasSize(voters.size() <= 3 ? 0 : 3);
       voters = controller.voters(topology, voters, "node0", now);
       run(1);
     }
-    assertThat(topology.slots()).as("before the last voter is added").isEmpty();
-
-    controller.voters(topology, voters, "node0", now);
-    run(1);
-    assertThat(topology.slots()).hasSize(3);
     ClusterHealth health = controller.health(topology, "node0", voters, Set.of(), now);
     assertThat(controller.health(topology, "node0", voters, Set.of("node0"), now).quorumTolerance())
         .isEqualTo(health.quorumTolerance() - 1);
