@@ -39,10 +39,10 @@ final class ServiceLog {
     long now = clock.monotonicMillis();
     firstCheckMillis = Objects.requireNonNullElse(firstCheckMillis, now);
     if (cluster.isUp()) {
-      if (!isServing) {
+      if (!isServing && cluster.unready() == null) {
         LOG.info("This node serves, as {}", role(cluster.view().topology()));
+        isServing = true;
       }
-      isServing = true;
       loggedReason = null;
     } else if (!isBrief()
         && (isServing || loggedReason != null || now - firstCheckMillis > START_MILLIS)) {

@@ -144,6 +144,11 @@ public final class AdmissionControl {
     return stays;
   }
 
+  /** Whether reserved places are in use. */
+  public boolean isOverLimit() {
+    return excess() > 0;
+  }
+
   /** Called when a provisional session has ended. */
   public void forget(Session session) {
     provisional.remove(session);

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -7,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.io.SocketNetwork;
@@ -113,6 +115,20 @@ class ClusterOperationsTest extends TwoNodes {
         assertThat(silent.getInputStream()).hasContent("-ERR max number of clients reached");
       }
       assertThat(call(only, "INFO stats")).contains("rejected_connections:1\r");
+    }
+  }
+
+  @Test
+  @Integration
+  void clientThatGreetsLikeAReplica_doesNotKeepItsPlace() throws IOException {
+    try (Jedis only = direct(second)) {
+      call(only, "CONFIG SET maxclients 1");
+      try (Socket impostor = new Socket("127.0.0.1", second.port())) {
+        impostor.setSoTimeout((int) PATIENCE.toMillis());
+        impostor.getOutputStream().write("\r\nPING\r\n".getBytes(UTF_8));
+
+        assertThat(impostor.getInputStream().readAllBytes()).as("until it is closed").isNotEmpty();
+      }
     }
   }
 

@@ -27,12 +27,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -125,8 +123,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private volatile boolean isLeaving;
 
-  /** The clients that have paused the moves. Guarded by this. */
-  private final Set<Session> pausing = new HashSet<>();
+  /** The clients that have paused the moves, and since when. Guarded by this. */
+  private final Map<Session, Long> pausing = new HashMap<>();
+
+  private volatile @Nullable String pauseProblem;
 
   /** Held while this replica takes over. It must not save its keys for the last time meanwhile. */
   private final Object takeOverLock = new Object();
@@ -317,7 +317,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         ? List.of()
         : Stream.concat(
                 problems.list().stream(),
-                Stream.of(server.streams().problem(), failedMove()).filter(Objects::nonNull))
+                Stream.of(server.streams().problem(), failedMove(), pauseProblem)
+                    .filter(Objects::nonNull))
             .toList();
   }
 
@@ -540,7 +541,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       isLeaving = true;
       Thread.startVirtualThread(this::decommission);
     }
-    if (thread == null && !isPaused() && (!requested.isEmpty() || plan() != null)) {
+    boolean hasWork = thread == null && (!requested.isEmpty() || plan() != null);
+    pauseProblem = null;
+    if (hasWork && isPaused()) {
+      pausing.forEach(this::checkPause);
+    } else if (hasWork) {
       begin();
     }
   }
@@ -586,13 +591,22 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return false while the last move has not ended
    */
   public synchronized boolean pause(Session client) {
-    pausing.add(client);
+    boolean unused = isPaused(); // forgets those that are gone
+    pausing.putIfAbsent(client, now());
     return thread == null;
   }
 
   private synchronized boolean isPaused() {
-    pausing.removeIf(client -> server.context().sessions().find(client.id()) == null);
+    pausing.keySet().removeIf(client -> server.context().sessions().find(client.id()) == null);
     return !pausing.isEmpty();
+  }
+
+  private void checkPause(Session client, long sinceMillis) {
+    if (now() - sinceMillis > BEGIN_MILLIS_MAX) {
+      pauseProblem =
+          "moves no slots until the backup from %s has ended. If that hangs, send it CLIENT KILL ID %d."
+              .formatted(client.address(), client.id());
+    }
   }
 
   /** What to give away next; null: nothing now. */
@@ -730,8 +744,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private @Nullable String obstacle() {
-    if (isPaused()) {
-      endedMillis = now(); // a backup ends by itself
+    if (isPaused() && pauseProblem == null) {
+      endedMillis = now(); // a backup usually ends by itself
     }
     if (failuresInARow.get() >= LEAVE_FAILURES_MAX && failedMove() instanceof String failure) {
       return "this node " + failure;

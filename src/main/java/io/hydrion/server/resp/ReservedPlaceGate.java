@@ -19,6 +19,9 @@ final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
   private static final long PLAIN_TIMEOUT_MILLIS = 200;
   private static final long TLS_TIMEOUT_MILLIS = 2000;
 
+  /** Anybody can send a greeting, so its sender has this long to become a node or a replica. */
+  private static final long HANDSHAKE_MILLIS = 3000;
+
   private final AdmissionControl admission;
   private final Session session;
   private final boolean mayUseTls;
@@ -64,6 +67,11 @@ final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
     isDecided = true;
     if (admission.confirm(session, firstByte)) {
       ctx.pipeline().remove(this);
+      if (admission.isOverLimit()) {
+        var unused =
+            ctx.executor()
+                .schedule(() -> closeImpostor(ctx), HANDSHAKE_MILLIS, TimeUnit.MILLISECONDS);
+      }
       return true;
     } else if (ctx.pipeline().get(SslHandler.class) != null) {
       ctx.close(); // as Redis, which refuses before the handshake
@@ -72,5 +80,11 @@ final class ReservedPlaceGate extends ChannelInboundHandlerAdapter {
           .addListener(ChannelFutureListener.CLOSE);
     }
     return false;
+  }
+
+  private void closeImpostor(ChannelHandlerContext ctx) {
+    if (session.peer() == Session.Peer.CLIENT && admission.isOverLimit()) {
+      ctx.channel().close();
+    }
   }
 }
