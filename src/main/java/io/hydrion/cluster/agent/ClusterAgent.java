@@ -310,6 +310,9 @@ public final class ClusterAgent implements AutoCloseable {
             progress,
             this::nearby,
             this::followSuccessor);
+    seeds =
+        new Seeds(
+            bus, gossip, settings, membership, random, loop, this::metadata, recovery::lastKnown);
     heartbeats =
         new Heartbeats(
             id,
@@ -351,9 +354,6 @@ public final class ClusterAgent implements AutoCloseable {
     gossip.start();
     announcedNanos = clock.nanos();
 
-    seeds =
-        new Seeds(
-            bus, gossip, settings, membership, random, loop, this::metadata, recovery::lastKnown);
     discovery =
         new Discovery(id, file, membership, bus, gossip, seeds, loop, this::joinFirst, this::found);
     merger =
@@ -834,11 +834,16 @@ public final class ClusterAgent implements AutoCloseable {
         : gossip.receive(message);
   }
 
-  /** The bus address of a node: where gossip has seen it, or where the topology says it is. */
+  /** The bus address of a node: where gossip or the seeds have seen it, or the topology has it. */
   private @Nullable String address(String node) {
     MemberMetadata metadata = gossip.find(node);
     if (metadata != null) {
       return metadata.address();
+    }
+    for (MemberMetadata seed : seeds.reached()) {
+      if (seed.id().equals(node)) {
+        return seed.address();
+      }
     }
     Node listed = topology.node(node);
     return listed == null ? null : listed.busAddress();

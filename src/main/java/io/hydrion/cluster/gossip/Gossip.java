@@ -13,6 +13,8 @@ import io.scalecube.cluster.transport.api.Transport;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.ObjectOutputStream;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -108,6 +110,15 @@ public final class Gossip implements AutoCloseable {
   }
 
   public void start() {
+    try {
+      InetAddress unused = InetAddress.getLocalHost(); // the library insists on it
+    } catch (UnknownHostException e) {
+      LOG.error(
+          "The name of this machine has no address, so there is no gossip: this node finds only its"
+              + " seeds, and nodes that keep their addresses. Add the name to /etc/hosts, and"
+              + " restart.");
+      return;
+    }
     Mono<Cluster> started = members.start();
     started.subscribe(
         done -> hasJoined = true, failure -> LOG.error("Gossip has not started", failure));

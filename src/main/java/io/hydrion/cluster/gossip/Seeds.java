@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -76,10 +77,12 @@ public final class Seeds {
   private volatile Resolved resolved = new Resolved(Set.of(), List.of());
   private volatile @Nullable String problem;
 
+  /** By address. Changed only on the loop. */
+  private final Map<String, MemberMetadata> reached = new ConcurrentHashMap<>();
+
   // Confined to the loop:
   private int greetings;
   private boolean hasLookedUp;
-  private final Map<String, MemberMetadata> reached = new HashMap<>();
 
   /** Who has last answered at each address. */
   private final Map<String, String> ids = new HashMap<>();
@@ -221,7 +224,7 @@ public final class Seeds {
     return hasLookedUp ? resolved.addresses : null;
   }
 
-  /** The nodes that have answered. */
+  /** The nodes that have answered. For any thread. */
   public Collection<MemberMetadata> reached() {
     return reached.values();
   }
