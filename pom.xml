@@ -719,7 +719,7 @@
             <configuration>
               <includes><include>io/hydrion/**</include></includes>
               <!-- The tests run its version for Java 25, and a report takes one class of a name. -->
-              <excludes><exclude>io/hydrion/lua/jit/JitCompiler.class</exclude></excludes>
+              <excludes><exclude>io/hydrion/script/lua/jit/JitCompiler.class</exclude></excludes>
             </configuration>
           </plugin>
         </plugins>

@@ -77,8 +77,8 @@
             <include>io/hydrion/benchmarks/*</include>
             <include>io/hydrion/cluster/gossip/GossipSimulation.java</include>
             <include>io/hydrion/cluster/gossip/VirtualTime.java</include>
-            <include>io/hydrion/table/sql/Duck.java</include>
-            <include>io/hydrion/table/sql/Tpch.java</include>
+            <include>io/hydrion/module/table/sql/Duck.java</include>
+            <include>io/hydrion/module/table/sql/Tpch.java</include>
           </includes>
           <annotationProcessorPaths>
             <path>

@@ -1,9 +1,9 @@
-import io.hydrion.event.Event;
-import io.hydrion.event.NewEvent;
-import io.hydrion.event.Selection;
-import io.hydrion.event.SyncPolicy;
-import io.hydrion.event.client.EventClient;
-import io.hydrion.event.store.EventStore;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.client.EventClient;
+import io.hydrion.module.event.store.EventStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;

@@ -1,12 +1,12 @@
-import io.hydrion.lua.LuaFunction;
-import io.hydrion.lua.LuaMemory;
-import io.hydrion.lua.LuaState;
-import io.hydrion.lua.LuaString;
-import io.hydrion.lua.Operations;
-import io.hydrion.lua.parser.Chunk;
-import io.hydrion.lua.stdlib.BaseLibrary;
-import io.hydrion.lua.stdlib.StringLibrary;
-import io.hydrion.lua.stdlib.TableLibrary;
+import io.hydrion.script.lua.LuaFunction;
+import io.hydrion.script.lua.LuaMemory;
+import io.hydrion.script.lua.LuaState;
+import io.hydrion.script.lua.LuaString;
+import io.hydrion.script.lua.Operations;
+import io.hydrion.script.lua.parser.Chunk;
+import io.hydrion.script.lua.stdlib.BaseLibrary;
+import io.hydrion.script.lua.stdlib.StringLibrary;
+import io.hydrion.script.lua.stdlib.TableLibrary;
 import java.nio.file.Files;
 import java.nio.file.Path;
 

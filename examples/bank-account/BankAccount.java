@@ -1,9 +1,9 @@
-import io.hydrion.event.AppendException;
-import io.hydrion.event.AppendException.Reason;
-import io.hydrion.event.Event;
-import io.hydrion.event.NewEvent;
-import io.hydrion.event.Selection;
-import io.hydrion.event.store.EventStore;
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.AppendException.Reason;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.store.EventStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -103,15 +103,15 @@
             <!-- The first that matches counts. What we call of Log4j goes to System.Logger. -->
             <relocation>
               <pattern>org.apache.logging.log4j.LogManager</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLoggers</shadedPattern>
+              <shadedPattern>io.hydrion.util.logging.BridgeLoggers</shadedPattern>
             </relocation>
             <relocation>
               <pattern>org.apache.logging.log4j.Logger</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLogger</shadedPattern>
+              <shadedPattern>io.hydrion.util.logging.BridgeLogger</shadedPattern>
             </relocation>
             <relocation>
               <pattern>org.apache.logging.log4j.Level</pattern>
-              <shadedPattern>io.hydrion.logging.BridgeLevel</shadedPattern>
+              <shadedPattern>io.hydrion.util.logging.BridgeLevel</shadedPattern>
             </relocation>
             <relocation><pattern>com.dynatrace.</pattern><shadedPattern>io.hydrion.shaded.com.dynatrace.</shadedPattern></relocation>
             <relocation><pattern>com.fasterxml.</pattern><shadedPattern>io.hydrion.shaded.com.fasterxml.</shadedPattern></relocation>
@@ -165,7 +165,6 @@
               <artifact>*:*</artifact>
               <excludes>
                 <exclude>io/hydrion/cli/**</exclude>
-                <exclude>io/hydrion/backup/**</exclude>
                 <exclude>**/module-info.class</exclude>
                 <exclude>**/*.proto</exclude>
                 <exclude>META-INF/MANIFEST.MF</exclude>
@@ -461,11 +460,11 @@
                     <include>io/hydrion/store/policy/EvictionPolicy.java</include>
                     <include>io/hydrion/store/tier/StorageEngine.java</include>
                     <include>io/hydrion/util/io/Disk.java</include>
-                    <include>io/hydrion/time/Clock.java</include>
-                    <include>io/hydrion/event/*.java</include>
-                    <include>io/hydrion/event/store/EventStore.java</include>
-                    <include>io/hydrion/event/client/EventClient.java</include>
-                    <include>io/hydrion/table/typed/*.java</include>
+                    <include>io/hydrion/util/time/Clock.java</include>
+                    <include>io/hydrion/module/event/*.java</include>
+                    <include>io/hydrion/module/event/store/EventStore.java</include>
+                    <include>io/hydrion/module/event/client/EventClient.java</include>
+                    <include>io/hydrion/module/table/typed/*.java</include>
                   </sourceFileIncludes>
                   <doclint>all,-missing</doclint>
                   <failOnWarnings>true</failOnWarnings>

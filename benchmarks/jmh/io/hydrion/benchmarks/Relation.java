@@ -1,18 +1,18 @@
 package io.hydrion.benchmarks;
 
-import io.hydrion.table.expression.Expression;
-import io.hydrion.table.expression.ExpressionParser;
-import io.hydrion.table.expression.Expressions;
-import io.hydrion.table.plan.AggregateCall;
-import io.hydrion.table.plan.Plan;
-import io.hydrion.table.plan.Plan.Aggregate;
-import io.hydrion.table.plan.Plan.Filter;
-import io.hydrion.table.plan.Plan.Join;
-import io.hydrion.table.plan.Plan.JoinKind;
-import io.hydrion.table.plan.Plan.Limit;
-import io.hydrion.table.plan.Plan.Project;
-import io.hydrion.table.plan.Plan.Sort;
-import io.hydrion.table.plan.SortKey;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import io.hydrion.module.table.plan.Plan.Filter;
+import io.hydrion.module.table.plan.Plan.Join;
+import io.hydrion.module.table.plan.Plan.JoinKind;
+import io.hydrion.module.table.plan.Plan.Limit;
+import io.hydrion.module.table.plan.Plan.Project;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.SortKey;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,8 +1,8 @@
 package io.hydrion.benchmarks;
 
-import io.hydrion.table.cpu.Result;
-import io.hydrion.table.sql.Duck;
-import io.hydrion.table.sql.Tpch;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.sql.Duck;
+import io.hydrion.module.table.sql.Tpch;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;

@@ -1,12 +1,12 @@
 package io.hydrion;
 
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.WordArguments;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.WordArguments;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.util.Bytes;

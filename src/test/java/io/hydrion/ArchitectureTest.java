@@ -50,32 +50,35 @@ class ArchitectureTest {
   private static final List<String> LAYERS =
       words(
           """
-          logging time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
-          config.value config protocol commandspec acl audit limits tls
-          lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
-          store.arena store.object store.policy store.tier store store.index store.hash store.list store.set store.zset store.stream
-          store.array store.type sketch json json.path
+          util.logging util.time util util.io util.text memory
+          util.algorithm util.algorithm.geo util.algorithm.hll util.algorithm.regex
+          config.value config protocol protocol.spec security.acl security.audit security.limits security.tls
+          script.lua script.lua.jit script.lua.interpreter script.lua.parser script.lua.stdlib script.lua.extension
+          store.arena store.object store.policy store.tier store store.index store.hash store.list store.set
+          store.zset store.stream store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
-          session tracking metrics
+          execution.session execution.tracking execution.metrics
           execution execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script persistence.lifecycle replication
           cluster.topology cluster cluster.controller cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
           server server.resp server.http server.http.routes
           command
-          json.service
-          event event.segment event.index event.store event.proto event.client event.service event.http
-          table.data table.encoding table table.expression table.plan table.sql table.aggregate
-          table.cpu table.gpu table.format table.typed table.service
+          module.json module.json.path module.json.service module.sketch module.sketch.service
+          module.table.data module.table.encoding module.table module.table.expression module.table.plan
+          module.table.sql module.table.aggregate module.table.cpu module.table.gpu module.table.format
+          module.table.typed module.table.service
+          module.event module.event.segment module.event.index module.event.store module.event.proto
+          module.event.client module.event.service module.event.http
           command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
-          command.sketch command.replication command.cluster command.info command.server
-          engine backup cli.shell cli . junit
+          command.replication command.cluster command.info command.server
+          engine cli.backup cli.shell cli . junit
           """);
 
   /** What every package may use. */
-  private static final List<String> BASIS = words("time util util.io util.text memory");
+  private static final List<String> BASIS = words("util.time util util.io util.text memory");
 
   private static final int FILES_MAX = 27;
 
@@ -109,12 +112,12 @@ class ArchitectureTest {
   @CsvSource({
     "protocol, protocol",
     "config, config",
-    "lua, lua",
-    "json, json algorithm.regex store.arena",
-    "table, table",
-    "event, event persistence.log persistence.wal",
+    "script.lua, script.lua",
+    "module.json, module.json util.algorithm.regex store.arena",
+    "module.table, module.table",
+    "module.event, module.event persistence.log persistence.wal",
     "store, store config",
-    "sketch, sketch algorithm store.object store.arena",
+    "module.sketch, module.sketch util.algorithm store.object store.arena",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })
@@ -250,8 +253,8 @@ class ArchitectureTest {
             "io.hydrion",
             "io.hydrion.command..",
             "io.hydrion.server..",
-            "io.hydrion.event..",
-            "io.hydrion.table..",
+            "io.hydrion.module.event..",
+            "io.hydrion.module.table..",
             "io.hydrion.engine",
             "io.hydrion.cli")
         .should()
@@ -288,9 +291,9 @@ class ArchitectureTest {
   @Test
   void allThatTheLibraryUsesOfLog4j_hasAStandIn() {
     Set<String> offered =
-        classes.getPackage("io.hydrion.logging").getClasses().stream()
+        classes.getPackage("io.hydrion.util.logging").getClasses().stream()
             .flatMap(type -> type.getMembers().stream())
-            .map(member -> member.getFullName().replace("io.hydrion.logging.Bridge", ""))
+            .map(member -> member.getFullName().replace("io.hydrion.util.logging.Bridge", ""))
             .collect(toSet());
     Set<String> used =
         classes.stream()

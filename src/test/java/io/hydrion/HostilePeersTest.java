@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.RealRedis;
-import io.hydrion.tls.TestAuthority;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;

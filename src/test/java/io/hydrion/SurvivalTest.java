@@ -3,10 +3,10 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.RealRedis;
-import io.hydrion.tls.TestAuthority;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;

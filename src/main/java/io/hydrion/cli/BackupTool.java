@@ -1,14 +1,14 @@
 package io.hydrion.cli;
 
-import io.hydrion.backup.Backup;
-import io.hydrion.backup.Progress;
-import io.hydrion.time.Clock;
+import io.hydrion.cli.backup.Backup;
+import io.hydrion.cli.backup.Progress;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.hydrion.cli;
 
-import io.hydrion.event.segment.EventRepair;
-import io.hydrion.event.segment.EventSegments;
+import io.hydrion.module.event.segment.EventRepair;
+import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogDirectory;
@@ -14,11 +14,11 @@ import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.persistence.wal.WalDirectory;
-import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.time.Clock;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

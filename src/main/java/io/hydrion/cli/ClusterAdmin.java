@@ -2,9 +2,9 @@ package io.hydrion.cli;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.backup.Deployment;
-import io.hydrion.backup.Member;
-import io.hydrion.backup.Reimport;
+import io.hydrion.cli.backup.Deployment;
+import io.hydrion.cli.backup.Member;
+import io.hydrion.cli.backup.Reimport;
 import io.hydrion.cli.shell.RespConnection;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;

@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.table.gpu.SelfTest;
+import io.hydrion.module.table.gpu.SelfTest;
 import java.io.PrintStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

@@ -1,12 +1,12 @@
 package io.hydrion.cli;
 
-import io.hydrion.backup.Deployment;
-import io.hydrion.backup.LiveImport;
-import io.hydrion.backup.Progress;
-import io.hydrion.backup.UserRules;
-import io.hydrion.time.Clock;
+import io.hydrion.cli.backup.Deployment;
+import io.hydrion.cli.backup.LiveImport;
+import io.hydrion.cli.backup.Progress;
+import io.hydrion.cli.backup.UserRules;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;

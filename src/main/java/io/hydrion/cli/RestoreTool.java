@@ -1,15 +1,15 @@
 package io.hydrion.cli;
 
-import io.hydrion.backup.Progress;
-import io.hydrion.backup.Restore;
-import io.hydrion.backup.UserRules;
-import io.hydrion.time.Clock;
+import io.hydrion.cli.backup.Progress;
+import io.hydrion.cli.backup.Restore;
+import io.hydrion.cli.backup.UserRules;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.backup.Deployment;
+import io.hydrion.cli.backup.Deployment;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;

@@ -1,7 +1,7 @@
 package io.hydrion.cli;
 
-import io.hydrion.event.client.EventClient;
-import io.hydrion.time.Clock;
+import io.hydrion.module.event.client.EventClient;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.URI;

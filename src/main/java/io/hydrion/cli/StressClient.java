@@ -1,10 +1,10 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.shell.RespConnection;
-import io.hydrion.event.NewEvent;
-import io.hydrion.event.Selection;
-import io.hydrion.event.client.EventClient;
-import io.hydrion.event.store.EventStore;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.client.EventClient;
+import io.hydrion.module.event.store.EventStore;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

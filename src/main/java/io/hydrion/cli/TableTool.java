@@ -2,10 +2,10 @@ package io.hydrion.cli;
 
 import io.hydrion.cli.shell.ShellSession;
 import io.hydrion.cli.shell.TableUpload;
-import io.hydrion.table.Column;
-import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.format.LoadOptions;
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.LoadOptions;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.hydrion.cli;
 
-import io.hydrion.tls.CertifiedKey;
-import io.hydrion.tls.Pem;
+import io.hydrion.security.tls.CertifiedKey;
+import io.hydrion.security.tls.Pem;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import io.netty.handler.ssl.JdkSslContext;

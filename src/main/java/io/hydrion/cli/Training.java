@@ -2,9 +2,9 @@ package io.hydrion.cli;
 
 import io.hydrion.config.Config;
 import io.hydrion.engine.Server;
-import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;

@@ -2,10 +2,10 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.execution.session.NoOutput;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.NoOutput;
-import io.hydrion.time.Clock;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.time.Clock;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;

@@ -1,11 +1,11 @@
 package io.hydrion.cluster;
 
-import io.hydrion.acl.AclRules;
-import io.hydrion.acl.User;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
-import io.hydrion.tracking.Tracker;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.tracking.Tracker;
+import io.hydrion.security.acl.AclRules;
+import io.hydrion.security.acl.User;
 import org.jspecify.annotations.Nullable;
 
 /**

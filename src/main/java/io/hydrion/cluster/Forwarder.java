@@ -2,15 +2,15 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.ArrayList;

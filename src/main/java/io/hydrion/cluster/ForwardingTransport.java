@@ -1,8 +1,8 @@
 package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.session.ClientOutput;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

@@ -4,8 +4,8 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
-import io.hydrion.tracking.Cause;
-import io.hydrion.tracking.Tracking;
+import io.hydrion.execution.tracking.Cause;
+import io.hydrion.execution.tracking.Tracking;
 import java.util.BitSet;
 import java.util.function.Supplier;
 

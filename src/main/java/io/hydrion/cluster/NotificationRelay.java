@@ -2,11 +2,11 @@ package io.hydrion.cluster;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespReader;
-import io.hydrion.session.PubSub;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import org.apache.logging.log4j.LogManager;

@@ -2,9 +2,9 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;

@@ -3,7 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.List;
 import java.util.Objects;
 import org.apache.logging.log4j.LogManager;

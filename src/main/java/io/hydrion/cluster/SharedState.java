@@ -2,15 +2,15 @@ package io.hydrion.cluster;
 
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 
-import io.hydrion.acl.AclRules;
-import io.hydrion.acl.RuleException;
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
-import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.Session;
+import io.hydrion.security.acl.AclRules;
+import io.hydrion.security.acl.RuleException;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.audit.AuditLog;
 import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;

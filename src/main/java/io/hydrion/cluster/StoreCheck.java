@@ -2,11 +2,11 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.topology.StoreCatalog;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
 import java.util.function.IntConsumer;

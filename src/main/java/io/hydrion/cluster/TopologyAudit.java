@@ -1,8 +1,8 @@
 package io.hydrion.cluster;
 
-import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.security.audit.AuditLog;
 import java.util.Objects;
 
 /** Records in the audit log how the topology has changed, as this node sees it. */

@@ -11,7 +11,7 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
-import io.hydrion.event.service.EventService;
+import io.hydrion.module.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.log.PersistenceBackends;

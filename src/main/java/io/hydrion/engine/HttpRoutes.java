@@ -1,8 +1,8 @@
 package io.hydrion.engine;
 
 import io.hydrion.command.info.InfoSections;
-import io.hydrion.event.http.EventGrpc;
-import io.hydrion.event.http.EventRoutes;
+import io.hydrion.module.event.http.EventGrpc;
+import io.hydrion.module.event.http.EventRoutes;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.routes.CacheRoutes;

@@ -1,13 +1,13 @@
 package io.hydrion.engine;
 
-import io.hydrion.json.service.JsonValue;
-import io.hydrion.sketch.BloomValue;
-import io.hydrion.sketch.CountMinValue;
-import io.hydrion.sketch.CuckooValue;
-import io.hydrion.sketch.TDigestValue;
-import io.hydrion.sketch.TopKValue;
+import io.hydrion.module.json.service.JsonValue;
+import io.hydrion.module.sketch.BloomValue;
+import io.hydrion.module.sketch.CountMinValue;
+import io.hydrion.module.sketch.CuckooValue;
+import io.hydrion.module.sketch.TDigestValue;
+import io.hydrion.module.sketch.TopKValue;
+import io.hydrion.module.table.service.TableValue;
 import io.hydrion.store.type.ValueTypes;
-import io.hydrion.table.service.TableValue;
 import java.util.List;
 
 /** The types of object values. A new type needs only its line here. */

@@ -1,6 +1,6 @@
 package io.hydrion.engine;
 
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.HashSet;
 import java.util.Set;
 import org.apache.logging.log4j.core.LogEvent;

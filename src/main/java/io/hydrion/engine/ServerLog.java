@@ -8,12 +8,12 @@ import static io.hydrion.config.Directives.LOGFILE_MAX_SIZE;
 import static io.hydrion.config.Directives.LOGLEVEL;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
-import io.hydrion.audit.LogTags;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.config.value.LogLevel;
-import io.hydrion.time.Clock;
+import io.hydrion.security.audit.LogTags;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.hydrion.execution;
 
-import io.hydrion.acl.AclLog;
-import io.hydrion.acl.Denial;
-import io.hydrion.acl.User;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.session.Session;
+import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.Denial;
+import io.hydrion.security.acl.User;
 import io.hydrion.util.Bytes;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;

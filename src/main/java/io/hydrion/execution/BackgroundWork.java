@@ -1,13 +1,13 @@
 package io.hydrion.execution;
 
-import io.hydrion.audit.LogTags;
+import io.hydrion.execution.session.QueuedCommand;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Reservation;
-import io.hydrion.session.QueuedCommand;
-import io.hydrion.session.Session;
+import io.hydrion.security.audit.LogTags;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;

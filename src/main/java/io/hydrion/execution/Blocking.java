@@ -1,13 +1,13 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.metrics.WorkerStats;
+import io.hydrion.execution.session.BlockedClient;
+import io.hydrion.execution.session.BlockedClients;
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.BlockedClient;
-import io.hydrion.session.BlockedClients;
-import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.PendingReplies;
-import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;

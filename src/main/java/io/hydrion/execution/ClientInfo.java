@@ -1,9 +1,9 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.session.Session;
-import io.hydrion.session.Sessions;
-import io.hydrion.tracking.Tracker;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Sessions;
+import io.hydrion.execution.tracking.Tracker;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.util.text.Printable;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

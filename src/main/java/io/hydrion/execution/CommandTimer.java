@@ -1,8 +1,8 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.metrics.WorkerStats;
-import io.hydrion.time.Clock;
+import io.hydrion.execution.metrics.WorkerStats;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.util.time.Clock;
 
 /** Times and counts the commands of one thread. */
 final class CommandTimer {

@@ -1,8 +1,5 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.Arguments;
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
@@ -15,6 +12,9 @@ import io.hydrion.persistence.log.Inserts;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Stores;
 import io.hydrion.util.Buffers;

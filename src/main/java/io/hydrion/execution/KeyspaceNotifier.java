@@ -1,9 +1,9 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.session.PubSub;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.hydrion.execution;
 
-import io.hydrion.session.DatabaseKey;
+import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;

@@ -1,11 +1,11 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.QueuedCommand;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.session.PendingReplies;
-import io.hydrion.session.QueuedCommand;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;

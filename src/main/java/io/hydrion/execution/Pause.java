@@ -1,9 +1,9 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.session.Session;
-import io.hydrion.time.Clock;
+import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.time.Clock;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;

@@ -1,9 +1,9 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.PubSub;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.WorkMemory;
-import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.PubSub;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

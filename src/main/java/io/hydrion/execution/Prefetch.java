@@ -1,8 +1,8 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.CommandTable;
 import io.hydrion.protocol.CommandBatch;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.store.KeyPrefetcher;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.index.HashTable;

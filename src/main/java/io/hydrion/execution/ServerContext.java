@@ -1,23 +1,23 @@
 package io.hydrion.execution;
 
-import io.hydrion.acl.Users;
-import io.hydrion.audit.AuditLog;
-import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Settings;
-import io.hydrion.limits.Logins;
-import io.hydrion.limits.RateLimiter;
+import io.hydrion.execution.metrics.Telemetry;
+import io.hydrion.execution.session.BlockedClients;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.session.Sessions;
+import io.hydrion.execution.session.Watches;
+import io.hydrion.execution.tracking.Tracking;
 import io.hydrion.memory.MemoryBudget;
-import io.hydrion.metrics.Telemetry;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.session.BlockedClients;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.PubSub;
-import io.hydrion.session.Sessions;
-import io.hydrion.session.Watches;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.audit.AuditLog;
+import io.hydrion.security.limits.Logins;
+import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
-import io.hydrion.time.Clock;
-import io.hydrion.tracking.Tracking;
+import io.hydrion.util.time.Clock;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 

@@ -1,12 +1,12 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.value.StoreOptions;
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Entry;

@@ -2,18 +2,18 @@ package io.hydrion.execution;
 
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 
-import io.hydrion.acl.AclLog;
-import io.hydrion.acl.Denial;
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.QueuedCommand;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Transaction;
+import io.hydrion.execution.session.Watches;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.QueuedCommand;
-import io.hydrion.session.Session;
-import io.hydrion.session.Transaction;
-import io.hydrion.session.Watches;
+import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.Denial;
 import io.hydrion.store.Stores;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;

@@ -1,14 +1,14 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.metrics.WorkerStats;
+import io.hydrion.execution.session.MessageSender;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.MessageSender;
-import io.hydrion.session.PendingReplies;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

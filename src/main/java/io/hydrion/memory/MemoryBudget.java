@@ -1,6 +1,6 @@
 package io.hydrion.memory;
 
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import io.netty.util.internal.PlatformDependent;
 import java.util.Arrays;
 import java.util.Comparator;

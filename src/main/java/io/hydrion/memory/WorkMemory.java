@@ -2,7 +2,7 @@ package io.hydrion.memory;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.MemoryBudget.Part;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.Comparator;
 import java.util.NavigableSet;
 import java.util.TreeSet;

@@ -2,7 +2,7 @@ package io.hydrion.replication;
 
 import io.hydrion.execution.Pause;
 import io.hydrion.store.Keyspace;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;

@@ -1,8 +1,8 @@
 package io.hydrion.replication;
 
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.Session;
 import io.hydrion.replication.Backlog.Position;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.Session;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;

@@ -6,9 +6,9 @@ import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC;
 import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC_TIMEOUT;
 
 import io.hydrion.config.Settings;
-import io.hydrion.session.PendingReplies;
-import io.hydrion.time.Clock;
+import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.util.Scheduler;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Set;

@@ -7,13 +7,13 @@ import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.TLS_PORT;
 
-import io.hydrion.acl.NodeLogin;
-import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.protocol.RespClient;
-import io.hydrion.tls.Tls;
+import io.hydrion.security.acl.NodeLogin;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.tls.Tls;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.ConfigText;

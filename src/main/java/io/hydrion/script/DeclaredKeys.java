@@ -1,11 +1,11 @@
 package io.hydrion.script;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.CommandTable;
-import io.hydrion.commandspec.KeySpec;
-import io.hydrion.lua.LuaString;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.script.AbstractValue.Kind;
+import io.hydrion.script.lua.LuaString;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,8 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.Syntax;
-import io.hydrion.lua.Syntax.Upvalue;
-import io.hydrion.lua.Syntax.Variable;
+import io.hydrion.script.lua.Syntax;
+import io.hydrion.script.lua.Syntax.Upvalue;
+import io.hydrion.script.lua.Syntax.Variable;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

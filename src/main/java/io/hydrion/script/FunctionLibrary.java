@@ -1,6 +1,6 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.LuaFunction;
+import io.hydrion.script.lua.LuaFunction;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

@@ -1,13 +1,13 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.LuaError;
-import io.hydrion.lua.LuaFunction;
-import io.hydrion.lua.LuaState;
-import io.hydrion.lua.LuaString;
-import io.hydrion.lua.LuaTable;
-import io.hydrion.lua.Values;
-import io.hydrion.lua.parser.Chunk;
 import io.hydrion.script.FunctionLibrary.Function;
+import io.hydrion.script.lua.LuaError;
+import io.hydrion.script.lua.LuaFunction;
+import io.hydrion.script.lua.LuaState;
+import io.hydrion.script.lua.LuaString;
+import io.hydrion.script.lua.LuaTable;
+import io.hydrion.script.lua.Values;
+import io.hydrion.script.lua.parser.Chunk;
 import io.hydrion.util.Scheduler;
 import java.util.Collections;
 import java.util.EnumSet;

@@ -1,9 +1,9 @@
 package io.hydrion.script;
 
-import io.hydrion.commandspec.Arguments;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;

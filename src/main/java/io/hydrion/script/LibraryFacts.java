@@ -1,6 +1,6 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.LuaString;
+import io.hydrion.script.lua.LuaString;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -3,16 +3,16 @@ package io.hydrion.script;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.lua.LuaError;
-import io.hydrion.lua.LuaFunction;
-import io.hydrion.lua.LuaMemory;
-import io.hydrion.lua.LuaState;
-import io.hydrion.lua.LuaString;
-import io.hydrion.lua.LuaTable;
-import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.lua.LuaError;
+import io.hydrion.script.lua.LuaFunction;
+import io.hydrion.script.lua.LuaMemory;
+import io.hydrion.script.lua.LuaState;
+import io.hydrion.script.lua.LuaString;
+import io.hydrion.script.lua.LuaTable;
+import io.hydrion.script.lua.stdlib.Rand48;
 import org.jspecify.annotations.Nullable;
 
 /** A Lua state that is bound to the server and runs one program at a time. */

@@ -2,10 +2,10 @@ package io.hydrion.script;
 
 import static io.hydrion.script.RespToLua.*;
 
-import io.hydrion.lua.LuaString;
-import io.hydrion.lua.LuaTable;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.lua.LuaString;
+import io.hydrion.script.lua.LuaTable;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.Deque;

@@ -1,8 +1,8 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.LuaState;
-import io.hydrion.lua.LuaString;
-import io.hydrion.lua.LuaTable;
+import io.hydrion.script.lua.LuaState;
+import io.hydrion.script.lua.LuaString;
+import io.hydrion.script.lua.LuaTable;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.parser.Chunk;
+import io.hydrion.script.lua.parser.Chunk;
 import io.hydrion.util.ByteKey;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

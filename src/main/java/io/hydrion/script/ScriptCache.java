@@ -1,9 +1,9 @@
 package io.hydrion.script;
 
-import io.hydrion.commandspec.CommandTable;
-import io.hydrion.lua.LuaError;
-import io.hydrion.lua.parser.Chunk;
 import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.script.lua.LuaError;
+import io.hydrion.script.lua.parser.Chunk;
 import io.hydrion.util.ByteKey;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

@@ -1,8 +1,8 @@
 package io.hydrion.script;
 
 import io.hydrion.execution.Request;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +34,7 @@ final class ScriptRun {
   int admittedDatabase;
 
   /**
-   * The slot that the script is bound to, as in {@link io.hydrion.session.ClusterState#onlySlot}.
+   * The slot that the script is bound to, as in {@link io.hydrion.execution.session.ClusterState#onlySlot}.
    */
   final int onlySlot;
 

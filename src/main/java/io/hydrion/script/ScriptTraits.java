@@ -1,7 +1,7 @@
 package io.hydrion.script;
 
-import io.hydrion.commandspec.CommandTable;
-import io.hydrion.lua.parser.Chunk;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.script.lua.parser.Chunk;
 
 /**
  * Properties that a script's source guarantees for every run. False means not proven.

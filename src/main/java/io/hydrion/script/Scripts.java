@@ -2,22 +2,22 @@ package io.hydrion.script;
 
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 
-import io.hydrion.commandspec.Arguments;
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.eviction.Eviction;
-import io.hydrion.lua.LuaMemory;
-import io.hydrion.lua.stdlib.Rand48;
+import io.hydrion.execution.metrics.Monitors;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.script.lua.LuaMemory;
+import io.hydrion.script.lua.stdlib.Rand48;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import java.util.Deque;

@@ -1,7 +1,9 @@
 package io.hydrion.server;
 
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Span;
@@ -12,9 +14,7 @@ import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.PendingReplies;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.io.IOException;

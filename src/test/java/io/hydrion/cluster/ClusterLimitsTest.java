@@ -5,10 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
-import io.hydrion.acl.User;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
-import io.hydrion.limits.RateLimiter;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.InetAddress;

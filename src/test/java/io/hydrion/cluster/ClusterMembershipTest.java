@@ -13,7 +13,7 @@ import io.hydrion.TestServers;
 import io.hydrion.cluster.gossip.Discovery;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Config;
-import io.hydrion.limits.Logins;
+import io.hydrion.security.limits.Logins;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;

@@ -7,11 +7,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
-import io.hydrion.acl.NodeLogin;
-import io.hydrion.acl.Users;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.security.acl.NodeLogin;
+import io.hydrion.security.acl.Users;
 import io.hydrion.testing.RawSocket;
 import java.io.BufferedReader;
 import java.io.IOException;

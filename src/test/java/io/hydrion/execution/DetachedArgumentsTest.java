@@ -2,9 +2,9 @@ package io.hydrion.execution;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.engine.Engine;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.util.Bytes;

@@ -1,18 +1,18 @@
 package io.hydrion.execution;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.dispatch.DirectAccess;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Watches;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.PubSub;
-import io.hydrion.session.Session;
-import io.hydrion.session.Watches;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener;
 import io.hydrion.store.KeyListeners;

@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
-import static io.hydrion.commandspec.CommandFlags.BLOCKING;
-import static io.hydrion.commandspec.CommandFlags.WRITE;
+import static io.hydrion.protocol.spec.CommandFlags.BLOCKING;
+import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.protocol.RespWriter;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.event.proto.Proto;
+import io.hydrion.module.event.proto.Proto;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;

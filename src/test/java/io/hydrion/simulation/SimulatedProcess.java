@@ -3,7 +3,7 @@ package io.hydrion.simulation;
 import static io.hydrion.simulation.Timeline.MILLI;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.lang.reflect.Constructor;
 import java.util.ArrayList;
 import java.util.List;

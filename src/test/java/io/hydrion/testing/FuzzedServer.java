@@ -6,7 +6,7 @@ import com.code_intelligence.jazzer.api.BugDetectors;
 import com.sun.management.ThreadMXBean;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.lang.management.ClassLoadingMXBean;
 import java.lang.management.ManagementFactory;

@@ -25,7 +25,7 @@ public final class LargeAllocations {
   private static final Pattern ASKED_BEFORE =
       Pattern.compile(
           "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.(keyBytes|copyKey))"
-              + "|^io\\.hydrion\\.(lua|table\\.expression\\.RegexCall)\\.");
+              + "|^io\\.hydrion\\.(script\\.lua|module\\.table\\.expression\\.RegexCall)\\.");
 
   private static final Pattern TEST = Pattern.compile("Test[.$]");
 

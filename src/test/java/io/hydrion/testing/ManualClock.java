@@ -1,6 +1,6 @@
 package io.hydrion.testing;
 
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** A clock that stands still until it is moved. */

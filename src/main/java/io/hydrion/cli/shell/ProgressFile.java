@@ -1,7 +1,7 @@
 package io.hydrion.cli.shell;
 
-import io.hydrion.table.data.MemoryTracker;
-import io.hydrion.table.format.ByteSource;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.format.ByteSource;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.PrintStream;

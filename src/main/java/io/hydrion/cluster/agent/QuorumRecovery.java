@@ -11,7 +11,7 @@ import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.Topology;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Collection;

@@ -1,14 +1,14 @@
 package io.hydrion.cluster.migration;
 
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.NoOutput;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;

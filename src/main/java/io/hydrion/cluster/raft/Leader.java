@@ -6,7 +6,7 @@ import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -6,7 +6,7 @@ import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;

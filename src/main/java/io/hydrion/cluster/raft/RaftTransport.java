@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.InetSocketAddress;

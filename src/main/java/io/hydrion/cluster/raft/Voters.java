@@ -5,7 +5,7 @@ import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;

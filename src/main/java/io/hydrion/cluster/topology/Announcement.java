@@ -16,7 +16,7 @@ import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
-import io.hydrion.tls.Tls;
+import io.hydrion.security.tls.Tls;
 import io.hydrion.util.io.Addresses;
 import java.net.InetAddress;
 import java.util.List;

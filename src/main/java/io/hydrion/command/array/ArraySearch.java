@@ -1,10 +1,8 @@
 package io.hydrion.command.array;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.algorithm.regex.Regex;
-import io.hydrion.algorithm.regex.RegexException;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
@@ -12,6 +10,8 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.regex.Regex;
+import io.hydrion.util.algorithm.regex.RegexException;
 import io.hydrion.util.text.Glob;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.nio.ByteBuffer;

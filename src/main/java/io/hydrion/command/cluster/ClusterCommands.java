@@ -1,10 +1,10 @@
 package io.hydrion.command.cluster;
 
-import static io.hydrion.commandspec.CommandFlags.*;
-import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
-import static io.hydrion.commandspec.CommandFlags.NO_MULTI;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
+import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
+import static io.hydrion.protocol.spec.CommandFlags.NO_MULTI;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
@@ -15,7 +15,6 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.command.BulkList;
 import io.hydrion.command.Offload;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
@@ -26,6 +25,7 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Partition;

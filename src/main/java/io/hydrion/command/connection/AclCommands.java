@@ -1,24 +1,24 @@
 package io.hydrion.command.connection;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.acl.AclLog;
-import io.hydrion.acl.AclRules;
-import io.hydrion.acl.Denial;
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.command.Help;
 import io.hydrion.command.Offload;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.AclRules;
+import io.hydrion.security.acl.Denial;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;

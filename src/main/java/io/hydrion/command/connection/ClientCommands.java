@@ -1,9 +1,9 @@
 package io.hydrion.command.connection;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.IMPORT_MODE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
 import io.hydrion.execution.Blocking;
@@ -14,11 +14,11 @@ import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.hydrion.command.connection;
 
 import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.Errors;
-import io.hydrion.session.Session;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Locale;

@@ -1,29 +1,29 @@
 package io.hydrion.command.connection;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.acl.NodeLogin;
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.ModuleList;
 import io.hydrion.command.key.GenericCommands;
-import io.hydrion.event.service.EventService;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
-import io.hydrion.limits.Logins;
+import io.hydrion.execution.session.AdmissionControl;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.event.service.EventService;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
-import io.hydrion.session.AdmissionControl;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
+import io.hydrion.security.acl.NodeLogin;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.limits.Logins;
 import io.hydrion.util.Version;
 import java.util.List;
 import java.util.function.Supplier;

@@ -1,16 +1,16 @@
 package io.hydrion.command.connection;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.PubSub;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.PubSub;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;

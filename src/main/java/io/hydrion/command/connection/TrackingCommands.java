@@ -1,22 +1,22 @@
 package io.hydrion.command.connection;
 
-import static io.hydrion.commandspec.CommandFlags.LOADING;
-import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
-import static io.hydrion.commandspec.CommandFlags.STALE;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.protocol.spec.CommandFlags.LOADING;
+import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
+import static io.hydrion.protocol.spec.CommandFlags.STALE;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.tracking.Tracker;
+import io.hydrion.execution.tracking.Tracker.Mode;
+import io.hydrion.execution.tracking.Tracker.Options;
+import io.hydrion.execution.tracking.Tracker.Scope;
+import io.hydrion.execution.tracking.Tracking;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Session;
-import io.hydrion.tracking.Tracker;
-import io.hydrion.tracking.Tracker.Mode;
-import io.hydrion.tracking.Tracker.Options;
-import io.hydrion.tracking.Tracker.Scope;
-import io.hydrion.tracking.Tracking;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;

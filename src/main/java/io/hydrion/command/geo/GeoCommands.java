@@ -1,19 +1,19 @@
 package io.hydrion.command.geo;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.algorithm.geo.GeoHash;
-import io.hydrion.algorithm.geo.GeoShape;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.algorithm.geo.GeoHash;
+import io.hydrion.util.algorithm.geo.GeoShape;
 import io.hydrion.util.text.FixedText;
 import java.util.List;
 

@@ -1,8 +1,5 @@
 package io.hydrion.command.geo;
 
-import io.hydrion.algorithm.geo.GeoHash;
-import io.hydrion.algorithm.geo.GeoPolygon;
-import io.hydrion.algorithm.geo.GeoShape;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -12,6 +9,9 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.zset.ScoreWalk;
 import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.algorithm.geo.GeoHash;
+import io.hydrion.util.algorithm.geo.GeoPolygon;
+import io.hydrion.util.algorithm.geo.GeoShape;
 import io.hydrion.util.text.DoubleText;
 import io.hydrion.util.text.FixedText;
 import java.math.BigDecimal;

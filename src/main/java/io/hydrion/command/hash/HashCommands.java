@@ -1,7 +1,7 @@
 package io.hydrion.command.hash;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.ElementScan;
 import io.hydrion.execution.CommandDefinition;

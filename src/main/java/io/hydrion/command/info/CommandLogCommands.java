@@ -1,14 +1,14 @@
 package io.hydrion.command.info;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.metrics.CommandLog;
-import io.hydrion.metrics.CommandLog.Kind;
-import io.hydrion.metrics.Telemetry;
+import io.hydrion.execution.metrics.CommandLog;
+import io.hydrion.execution.metrics.CommandLog.Kind;
+import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;

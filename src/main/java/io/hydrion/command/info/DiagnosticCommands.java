@@ -1,19 +1,19 @@
 package io.hydrion.command.info;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.metrics.LatencyHistogram;
-import io.hydrion.metrics.LatencyMonitor;
-import io.hydrion.metrics.StatsSnapshot;
+import io.hydrion.execution.metrics.LatencyHistogram;
+import io.hydrion.execution.metrics.LatencyMonitor;
+import io.hydrion.execution.metrics.StatsSnapshot;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package io.hydrion.command.info;
 
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.metrics.LatencyHistogram;
+import io.hydrion.execution.metrics.StatsCollector;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
-import io.hydrion.metrics.LatencyHistogram;
-import io.hydrion.metrics.StatsCollector;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replica;
 import java.util.ArrayDeque;

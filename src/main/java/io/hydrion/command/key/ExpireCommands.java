@@ -1,8 +1,8 @@
 package io.hydrion.command.key;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;

@@ -1,10 +1,10 @@
 package io.hydrion.command.key;
 
-import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
-import static io.hydrion.commandspec.CommandFlags.NO_MULTI;
-import static io.hydrion.commandspec.CommandFlags.READONLY;
-import static io.hydrion.commandspec.CommandFlags.SKIP_SLOWLOG;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
+import static io.hydrion.protocol.spec.CommandFlags.NO_MULTI;
+import static io.hydrion.protocol.spec.CommandFlags.READONLY;
+import static io.hydrion.protocol.spec.CommandFlags.SKIP_SLOWLOG;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
@@ -12,10 +12,10 @@ import io.hydrion.command.KeyWalk;
 import io.hydrion.command.Offload;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Session;
 import io.hydrion.util.Slots;
 import java.util.Arrays;
 import java.util.List;

@@ -1,16 +1,16 @@
 package io.hydrion.command.key;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.commandspec.KeyFinders;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Sessions;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Sessions;
+import io.hydrion.protocol.spec.KeyFinders;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.io.Network;
 import java.util.Arrays;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.hydrion.command.key;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.CommandDefinition;

@@ -1,18 +1,18 @@
 package io.hydrion.command.key;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.MemoryCheck;
-import io.hydrion.commandspec.KeyFinders;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeyFinders;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;

@@ -1,11 +1,10 @@
 package io.hydrion.command.list;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.command.MultiPopOptions;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
@@ -13,6 +12,7 @@ import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.list.ListValue;

@@ -1,18 +1,19 @@
 package io.hydrion.command.replication;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.acl.RuleException;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.Offload;
-import io.hydrion.event.service.EventService;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.event.service.EventService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -22,8 +23,7 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
+import io.hydrion.security.acl.RuleException;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;

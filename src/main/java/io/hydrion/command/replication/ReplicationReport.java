@@ -9,8 +9,8 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.metrics.Metric;
-import io.hydrion.metrics.MetricSink;
+import io.hydrion.execution.metrics.Metric;
+import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.PrimaryLink;

@@ -1,8 +1,8 @@
 package io.hydrion.command.replication;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.config.Settings;

@@ -1,17 +1,17 @@
 package io.hydrion.command.script;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
 import io.hydrion.command.key.DumpCommands;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.script.Functions;

@@ -1,17 +1,17 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.CommandTable;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.hydrion.command.server;
 
-import io.hydrion.commandspec.ArgumentSpec;
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.KeySpec;
-import io.hydrion.commandspec.SyntaxParser;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.ArgumentSpec;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.KeySpec;
+import io.hydrion.protocol.spec.SyntaxParser;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

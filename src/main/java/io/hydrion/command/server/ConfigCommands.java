@@ -1,10 +1,10 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.config.Directives.IP_DENY;
 import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.SharedState;
@@ -14,9 +14,9 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Session;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
 import java.util.List;

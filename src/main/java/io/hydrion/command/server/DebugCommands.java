@@ -1,8 +1,8 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
 import io.hydrion.command.Offload;
@@ -14,7 +14,8 @@ import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.expiry.ActiveExpiry;
-import io.hydrion.metrics.Monitors;
+import io.hydrion.execution.metrics.Monitors;
+import io.hydrion.execution.session.Sessions;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.rdb.RdbWriter;
@@ -23,7 +24,6 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
-import io.hydrion.session.Sessions;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.ColdRecord;
 import io.hydrion.store.Encoding;

@@ -1,8 +1,8 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
 import io.hydrion.command.ModuleList;

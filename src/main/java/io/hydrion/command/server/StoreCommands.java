@@ -1,13 +1,13 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.commandspec.CommandFlags.ADMIN;
-import static io.hydrion.commandspec.CommandFlags.ALL_SHARDS;
-import static io.hydrion.commandspec.CommandFlags.MAY_REPLICATE;
-import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
-import static io.hydrion.commandspec.CommandFlags.STALE;
-import static io.hydrion.commandspec.CommandFlags.WRITE;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
+import static io.hydrion.protocol.spec.CommandFlags.ALL_SHARDS;
+import static io.hydrion.protocol.spec.CommandFlags.MAY_REPLICATE;
+import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
+import static io.hydrion.protocol.spec.CommandFlags.STALE;
+import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.Cluster;
@@ -20,7 +20,7 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
-import io.hydrion.metrics.StoreReport;
+import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.ColdKeys;

@@ -1,21 +1,21 @@
 package io.hydrion.command.set;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.algorithm.hll.HyperLogLog;
 import io.hydrion.command.BulkList;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.type.ValueDraft;
+import io.hydrion.util.algorithm.hll.HyperLogLog;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;

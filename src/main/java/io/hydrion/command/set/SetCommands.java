@@ -1,8 +1,8 @@
 package io.hydrion.command.set;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.ElementScan;
 import io.hydrion.command.MemoryCheck;

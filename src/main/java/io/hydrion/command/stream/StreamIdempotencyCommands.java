@@ -1,9 +1,9 @@
 package io.hydrion.command.stream;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.STREAM_IDMP_DURATION;
 import static io.hydrion.config.Directives.STREAM_IDMP_MAXSIZE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import com.dynatrace.hash4j.hashing.HashStream128;
 import com.dynatrace.hash4j.hashing.HashValue128;

@@ -1,17 +1,17 @@
 package io.hydrion.command.stream;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BlockingOptions;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.stream.ConsumerGroup;

@@ -1,19 +1,16 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.algorithm.BitField;
-import io.hydrion.algorithm.BitField.Overflow;
-import io.hydrion.algorithm.Bits;
-import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -21,6 +18,9 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.BitField;
+import io.hydrion.util.algorithm.BitField.Overflow;
+import io.hydrion.util.algorithm.Bits;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

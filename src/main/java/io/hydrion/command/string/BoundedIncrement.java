@@ -1,8 +1,8 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;

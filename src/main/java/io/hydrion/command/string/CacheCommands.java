@@ -1,10 +1,10 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.commandspec.CommandFlags.DENYOOM;
-import static io.hydrion.commandspec.CommandFlags.FAST;
-import static io.hydrion.commandspec.CommandFlags.READONLY;
-import static io.hydrion.commandspec.CommandFlags.WRITE;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.DENYOOM;
+import static io.hydrion.protocol.spec.CommandFlags.FAST;
+import static io.hydrion.protocol.spec.CommandFlags.READONLY;
+import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;

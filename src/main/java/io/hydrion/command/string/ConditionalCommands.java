@@ -1,10 +1,9 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.MemoryCheck;
-import io.hydrion.commandspec.KeySpec;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
@@ -12,6 +11,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import java.util.List;

@@ -1,11 +1,9 @@
 package io.hydrion.command.string;
 
-import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.HLL_SPARSE_MAX_BYTES;
 import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
 
-import io.hydrion.algorithm.hll.HyperLogLog;
-import io.hydrion.algorithm.hll.SparseRegisters;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
@@ -15,6 +13,8 @@ import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.Buffers;
+import io.hydrion.util.algorithm.hll.HyperLogLog;
+import io.hydrion.util.algorithm.hll.SparseRegisters;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.random.RandomGenerator;

@@ -2,13 +2,13 @@ package io.hydrion.command.string;
 
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
-import io.hydrion.algorithm.Lcs;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Buffers;
+import io.hydrion.util.algorithm.Lcs;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 
 /** LCS: the longest common subsequence of two strings. */

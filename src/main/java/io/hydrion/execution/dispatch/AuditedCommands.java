@@ -1,14 +1,14 @@
 package io.hydrion.execution.dispatch;
 
-import io.hydrion.audit.Actor;
-import io.hydrion.audit.AuditLog;
-import io.hydrion.audit.AuditLog.Outcome;
-import io.hydrion.audit.LogTags;
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.audit.Actor;
+import io.hydrion.security.audit.AuditLog;
+import io.hydrion.security.audit.AuditLog.Outcome;
+import io.hydrion.security.audit.LogTags;
 import java.util.Objects;
 import java.util.Set;
 import java.util.StringJoiner;

@@ -4,8 +4,8 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.Session;
 import java.util.function.Consumer;
 
 /** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */

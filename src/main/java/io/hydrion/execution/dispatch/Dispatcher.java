@@ -1,7 +1,5 @@
 package io.hydrion.execution.dispatch;
 
-import io.hydrion.audit.LogTags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.LongCommands;
@@ -13,14 +11,16 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Sessions;
 import io.hydrion.execution.tier.Tiering;
+import io.hydrion.execution.tracking.Tracker;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Session;
-import io.hydrion.session.Sessions;
-import io.hydrion.tracking.Tracker;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.audit.LogTags;
 import io.hydrion.util.Scheduler;
 import org.jspecify.annotations.Nullable;
 

@@ -1,14 +1,14 @@
 package io.hydrion.execution.dispatch;
 
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.limits.Logins;
-import io.hydrion.limits.RateLimiter;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.limits.Logins;
+import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.util.Scheduler;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

@@ -1,11 +1,11 @@
 package io.hydrion.execution.dispatch;
 
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.session.ClusterState;
-import io.hydrion.session.PubSub;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.execution.session.Session;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.Consumer;

@@ -9,7 +9,7 @@ import io.hydrion.execution.LocalExpiries;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
-import io.hydrion.session.DatabaseKey;
+import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;

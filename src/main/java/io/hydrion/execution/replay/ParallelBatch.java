@@ -1,15 +1,15 @@
 package io.hydrion.execution.replay;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.ShardLocks;
 import java.io.IOException;
 import java.util.concurrent.ArrayBlockingQueue;

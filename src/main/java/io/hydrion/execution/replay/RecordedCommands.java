@@ -1,12 +1,12 @@
 package io.hydrion.execution.replay;
 
-import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespDecoder;
-import io.hydrion.session.Session;
+import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 

@@ -2,21 +2,21 @@ package io.hydrion.execution.replay;
 
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 
-import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.Transaction;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.persistence.log.Inserts;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespDecoder;
-import io.hydrion.session.Session;
-import io.hydrion.session.Transaction;
+import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.RDBCHECKSUM;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.tracking.Cause;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
@@ -19,7 +20,6 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.tier.TierException;
-import io.hydrion.tracking.Cause;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.InterruptedIOException;

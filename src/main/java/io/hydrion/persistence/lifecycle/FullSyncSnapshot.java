@@ -3,12 +3,12 @@ package io.hydrion.persistence.lifecycle;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.Session;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.Session;
-import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.time.Clock;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.hydrion.persistence.lifecycle;
 
 import io.hydrion.persistence.log.LogFailure;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;

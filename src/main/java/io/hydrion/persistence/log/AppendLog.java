@@ -1,7 +1,7 @@
 package io.hydrion.persistence.log;
 
 import io.hydrion.memory.BufferPool;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;

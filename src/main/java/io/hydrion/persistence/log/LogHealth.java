@@ -1,7 +1,7 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;

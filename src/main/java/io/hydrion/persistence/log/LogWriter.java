@@ -2,8 +2,8 @@ package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

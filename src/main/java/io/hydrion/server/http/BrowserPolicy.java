@@ -4,7 +4,7 @@ import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
 import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
 
 import io.hydrion.config.Settings;
-import io.hydrion.tls.Tls;
+import io.hydrion.security.tls.Tls;
 import io.netty.util.NetUtil;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;

@@ -1,11 +1,11 @@
 package io.hydrion.server.http;
 
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.PendingLogins;
+import io.hydrion.execution.session.Session;
 import io.hydrion.server.Backend;
 import io.hydrion.server.resp.SessionAddresses;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.NoOutput;
-import io.hydrion.session.PendingLogins;
-import io.hydrion.session.Session;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

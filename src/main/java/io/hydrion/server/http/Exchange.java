@@ -5,17 +5,17 @@ import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.acl.User;
-import io.hydrion.audit.Actor;
-import io.hydrion.audit.LogTags;
+import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Reservation;
 import io.hydrion.memory.WorkMemory;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.audit.Actor;
+import io.hydrion.security.audit.LogTags;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
-import io.hydrion.session.ClientMemory;
 import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
@@ -192,7 +192,7 @@ public final class Exchange {
     return user;
   }
 
-  /** See {@link io.hydrion.session.Session#flow}. */
+  /** See {@link io.hydrion.execution.session.Session#flow}. */
   public List<String> flow() {
     return session.session().flow();
   }

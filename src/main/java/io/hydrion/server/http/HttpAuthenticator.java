@@ -1,9 +1,9 @@
 package io.hydrion.server.http;
 
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
-import io.hydrion.tls.Tls;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.tls.Tls;
 import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;

@@ -1,6 +1,6 @@
 package io.hydrion.server.http;
 
-import io.hydrion.session.AdmissionControl;
+import io.hydrion.execution.session.AdmissionControl;
 import io.netty.handler.codec.TooLongFrameException;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;

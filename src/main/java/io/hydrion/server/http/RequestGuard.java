@@ -2,17 +2,17 @@ package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 
-import io.hydrion.acl.User;
-import io.hydrion.acl.Users;
-import io.hydrion.audit.Actor;
-import io.hydrion.audit.LogTags;
-import io.hydrion.audit.RequestIds;
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.limits.Logins;
-import io.hydrion.limits.RateLimiter;
+import io.hydrion.execution.session.Session;
+import io.hydrion.security.acl.User;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.audit.Actor;
+import io.hydrion.security.audit.LogTags;
+import io.hydrion.security.audit.RequestIds;
+import io.hydrion.security.limits.Logins;
+import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.server.http.HttpAuthenticator.Credentials;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Handler;
 import io.vertx.core.http.HttpMethod;

@@ -1,8 +1,8 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.NoOutput;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.Session;
 import java.util.function.LongSupplier;
 
 /**

@@ -1,10 +1,10 @@
 package io.hydrion.server.resp;
 
 import io.hydrion.cluster.ForwardedClient;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.ClusterState;
 import io.hydrion.memory.OwnedBytes;
-import io.hydrion.session.ClientMemory;
-import io.hydrion.session.ClientOutput;
-import io.hydrion.session.ClusterState;
 import io.netty.channel.EventLoop;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.hydrion.server.resp;
 
 import io.hydrion.execution.Worker;
-import io.hydrion.metrics.WorkerStats;
+import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
 import java.util.Queue;

@@ -1,6 +1,7 @@
 package io.hydrion.server.resp;
 
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.Session;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
@@ -8,7 +9,6 @@ import io.hydrion.memory.WorkMemory;
 import io.hydrion.memory.WorkMemory.Decision;
 import io.hydrion.protocol.LargeArgument;
 import io.hydrion.protocol.RespDecoder;
-import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;

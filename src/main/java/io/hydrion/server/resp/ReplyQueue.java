@@ -1,7 +1,7 @@
 package io.hydrion.server.resp;
 
+import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.memory.Heap;
-import io.hydrion.session.PendingReplies;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;

@@ -1,7 +1,7 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.session.AdmissionControl;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.AdmissionControl;
+import io.hydrion.execution.session.Session;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;

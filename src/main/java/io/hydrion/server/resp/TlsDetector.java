@@ -1,6 +1,6 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.tls.Tls;
+import io.hydrion.security.tls.Tls;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

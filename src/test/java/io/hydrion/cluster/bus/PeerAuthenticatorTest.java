@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.config.Config;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

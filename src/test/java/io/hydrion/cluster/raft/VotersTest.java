@@ -16,7 +16,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestKeys;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
-import io.hydrion.session.NoOutput;
-import io.hydrion.session.Session;
+import io.hydrion.execution.session.NoOutput;
+import io.hydrion.execution.session.Session;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.io.IOException;

@@ -15,7 +15,7 @@ import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
-import io.hydrion.time.Clock;
+import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

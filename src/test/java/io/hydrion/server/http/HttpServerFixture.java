@@ -2,8 +2,8 @@ package io.hydrion.server.http;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.time.Clock;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;

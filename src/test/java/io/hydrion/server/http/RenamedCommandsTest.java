@@ -3,8 +3,8 @@ package io.hydrion.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.hydrion.event.Selection;
-import io.hydrion.event.client.EventClient;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.client.EventClient;
 import java.net.URI;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.List;

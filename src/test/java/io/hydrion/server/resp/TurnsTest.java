@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
-import io.hydrion.session.ClientOutput;
+import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;

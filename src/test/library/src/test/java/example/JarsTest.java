@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
-import io.hydrion.event.client.EventClient;
+import io.hydrion.module.event.client.EventClient;
 import java.io.File;
 import java.net.URI;
 import java.nio.file.Files;

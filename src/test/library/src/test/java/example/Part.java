@@ -5,9 +5,9 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.LocalDeployment;
 import io.hydrion.config.Config;
-import io.hydrion.event.NewEvent;
-import io.hydrion.event.client.EventClient;
-import io.hydrion.event.store.EventStore;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.client.EventClient;
+import io.hydrion.module.event.store.EventStore;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -81,7 +81,7 @@ enum Part {
     @Override
     void use() {
       StringBuffer lines = new StringBuffer();
-      Logger log = Logger.getLogger("io.hydrion.tls.Tls");
+      Logger log = Logger.getLogger("io.hydrion.security.tls.Tls");
       log.setFilter(line -> lines.append(line.getMessage()) != null);
       LocalDeployment.builder().tls(true).start().close();
       log.setFilter(null);

@@ -1,5 +1,6 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.execution.session.OutputBufferLimiter;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
@@ -10,7 +11,6 @@ import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.RequestGuard;
 import io.hydrion.server.http.ServerSentEvents;
-import io.hydrion.session.OutputBufferLimiter;
 import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;

@@ -3,12 +3,12 @@ package io.hydrion.server.http.routes;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY;
 
-import io.hydrion.acl.User;
 import io.hydrion.config.Settings;
-import io.hydrion.metrics.Metric;
-import io.hydrion.metrics.MetricSink;
-import io.hydrion.metrics.StoreReport;
+import io.hydrion.execution.metrics.Metric;
+import io.hydrion.execution.metrics.MetricSink;
+import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.security.acl.User;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;

@@ -1,7 +1,7 @@
 package io.hydrion.server.http.routes;
 
-import io.hydrion.metrics.Metric;
-import io.hydrion.metrics.MetricSink;
+import io.hydrion.execution.metrics.Metric;
+import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.util.text.Printable;
 import java.util.HashSet;
 import java.util.LinkedHashMap;

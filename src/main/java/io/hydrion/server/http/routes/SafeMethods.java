@@ -1,8 +1,8 @@
 package io.hydrion.server.http.routes;
 
-import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.CommandTable;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTable;
 import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.util.Bytes;

@@ -1,5 +1,0 @@
-/** Users, and which commands, keys and channels each of them may use: Redis's ACL. */
-@NullMarked
-package io.hydrion.acl;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** HyperLogLog in Redis's dense and sparse layouts. The caller owns the bytes. */
-@NullMarked
-package io.hydrion.algorithm.hll;
-
-import org.jspecify.annotations.NullMarked;

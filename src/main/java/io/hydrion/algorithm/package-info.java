@@ -1,8 +1,0 @@
-/**
- * Algorithms on byte strings for commands: bit operations and the longest common subsequence.
- * Nothing here has shared state.
- */
-@NullMarked
-package io.hydrion.algorithm;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,105 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** A server or a cluster, and how to log in to its nodes. Thread-safe. */
+public final class Deployment {
+  private static final int TIMEOUT_MILLIS = 60_000;
+
+  /** How long a node may take to send its map, if there are others to ask. */
+  private static final int MAP_MILLIS = 5000;
+
+  private final Network network;
+  private final @Nullable String user;
+  private final @Nullable String password;
+
+  /** The node that has last sent its map, or else the one that was named. */
+  private volatile Member informant;
+
+  /** Who to ask when that one is gone. */
+  private volatile List<Member> known = List.of();
+
+  /**
+   * @param host and port: of any node
+   */
+  public Deployment(
+      Network network, String host, int port, @Nullable String user, @Nullable String password) {
+    this.network = network;
+    informant = Member.alone(host, port);
+    this.user = user;
+    this.password = password;
+  }
+
+  /** The user that it logs in as, with a character for each byte. */
+  String user() {
+    return user == null ? "default" : Bytes.string(Bytes.utf8(user));
+  }
+
+  /** A connection that stops waiting for its node once the cluster has replaced that. */
+  NodeClient connect(Member node) throws IOException {
+    Network.Link link = open(node, TIMEOUT_MILLIS);
+    return logIn(node, new WatchedLink(link, TIMEOUT_MILLIS, () -> isReplaced(node)));
+  }
+
+  private Network.Link open(Member node, int timeoutMillis) throws IOException {
+    try {
+      return network.connect(node.host(), node.port(), timeoutMillis);
+    } catch (IOException e) {
+      throw new IOException("cannot connect to " + node.address() + ": " + OsErrors.text(e), e);
+    }
+  }
+
+  private NodeClient logIn(Member node, Network.Link link) throws IOException {
+    NodeClient client = new NodeClient(link, node.address());
+    try {
+      if (user != null || password != null) {
+        client.call("AUTH", user(), Bytes.utf8(password == null ? "" : password));
+      }
+      return client;
+    } catch (IOException e) {
+      client.close();
+      throw e;
+    }
+  }
+
+  private boolean isReplaced(Member node) {
+    try {
+      return map(known.stream().filter(other -> !other.id().equals(node.id())).toList())
+          .nodes()
+          .stream()
+          .anyMatch(now -> now.id().equals(node.id()) && now.hasFailed() && now.slots().isEmpty());
+    } catch (IOException e) {
+      return false; // nobody can tell
+    }
+  }
+
+  /** Asks for the current nodes. */
+  ShardMap map() throws IOException {
+    return map(Stream.concat(Stream.of(informant), known.stream()).toList());
+  }
+
+  /** The map of the first node that answers. */
+  private ShardMap map(List<Member> candidates) throws IOException {
+    int timeoutMillis = known.size() > 1 ? MAP_MILLIS : TIMEOUT_MILLIS;
+    IOException failure = null;
+    for (Member node : candidates) {
+      try (NodeClient client = logIn(node, open(node, timeoutMillis))) {
+        ShardMap map = ShardMap.of(client, node.host(), node.port());
+        if (map.isCluster()) {
+          known = map.nodes();
+          informant = node;
+        }
+        return map;
+      } catch (IOException e) {
+        failure = failure == null ? e : failure;
+      }
+    }
+    throw failure == null ? new IOException("there is no other node") : failure;
+  }
+}

@@ -1,0 +1,201 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.store.Partition;
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A deployment that gets the data of another. It was empty, and is watched for whatever would lose
+ * some of the data without an error. Thread-safe; each thread has a router of its own.
+ */
+final class Destination {
+  /** Larger collections are sent in parts, to stay within the server's limits for a request. */
+  private static final int PAYLOAD_MAX = 8 << 20;
+
+  private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)name=[\"']?(\\w+)");
+
+  final TargetStores stores;
+  private final Deployment deployment;
+  private final ShardMap map;
+  private final Progress progress;
+
+  /** How many keys each primary had evicted at first, by address. */
+  private final Map<String, Long> evictedBefore = new HashMap<>();
+
+  private final Map<String, ByteKey> libraries = new ConcurrentHashMap<>();
+  private final AtomicLong keys = new AtomicLong();
+  private final AtomicLong lastingKeys = new AtomicLong();
+
+  /** Fails unless the deployment serves all slots and has no keys, functions or events. */
+  Destination(Deployment deployment, Progress progress) throws IOException {
+    this.deployment = deployment;
+    this.progress = progress;
+    stores = new TargetStores(progress);
+    map = deployment.map().requireServed();
+    try (CommandRouter router = newRouter(client -> {})) {
+      for (Member node : map.primaries()) {
+        NodeClient client = router.client(node);
+        requirePrimary(node, client);
+        String found = content(client);
+        if (found != null) {
+          throw new TransferException(
+              "the target must be empty, but " + node.address() + " has " + found);
+        }
+        evictedBefore.put(node.address(), client.infoNumber("stats", "evicted_keys"));
+      }
+    }
+  }
+
+  private static @Nullable String content(NodeClient node) throws IOException {
+    if (!node.keyCounts().isEmpty()) {
+      return "keys";
+    } else if (!node.functions().isEmpty()) {
+      return "functions";
+    }
+    Object events = node.call("EVENT.READALL", "COUNT", "1", "WITHDELETED");
+    return NodeClient.list(events).isEmpty() ? null : "events";
+  }
+
+  private static void requirePrimary(Member node, NodeClient client) throws IOException {
+    if (!"master".equals(client.fields("INFO", "replication").get("role"))) {
+      throw new TransferException(node.address() + " of the target is a replica now");
+    }
+  }
+
+  CommandRouter newRouter(CommandRouter.Handler<NodeClient> onConnect) {
+    return new CommandRouter(
+        deployment,
+        map,
+        client -> {
+          var unused =
+              client.attempt("REPLCONF", "restoring", 1); // if refused, the usual limits apply
+          onConnect.accept(client);
+        });
+  }
+
+  /** How many keys have been sent. */
+  long keys() {
+    return keys.get();
+  }
+
+  int libraries() {
+    return libraries.size();
+  }
+
+  /** Sends a key, which fails if a client has created it meanwhile. */
+  void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
+    keys.incrementAndGet();
+    lastingKeys.addAndGet(key.mayExpire() ? 0 : 1);
+    if (key.payload().size() > PAYLOAD_MAX && key.hasElements()) {
+      addInParts(router, key);
+      return;
+    }
+    router.add(key.database(), key.name(), reply -> {}, restoreCommand(key).toArray());
+  }
+
+  static List<Object> restoreCommand(RdbPayloads.Key key) {
+    long expireAt = key.expireAt() == Partition.NEVER ? 0 : Math.max(1, key.expireAt());
+    List<Object> words =
+        new ArrayList<>(List.of("RESTORE", key.name(), expireAt, key.payload(), "ABSTTL"));
+    if (key.frequency() >= 0) {
+      words.addAll(List.of("FREQ", key.frequency()));
+    } else if (key.idleSeconds() >= 0) {
+      words.addAll(List.of("IDLETIME", key.idleSeconds()));
+    }
+    return words;
+  }
+
+  private static void addInParts(CommandRouter router, RdbPayloads.Key key) throws IOException {
+    boolean[] exists = {false};
+    router.add(
+        key.database(),
+        key.name(),
+        reply -> exists[0] = Long.valueOf(1).equals(reply),
+        "EXISTS",
+        key.name());
+    router.flush();
+    if (exists[0]) {
+      throw new TransferException("a client has created the key " + Bytes.string(key.name()));
+    }
+    int slot = ShardMap.slot(key.name());
+    key.writeCommands(
+        new CommandSplitter(
+            words -> {
+              if (!Bytes.string(words[0]).equals("SELECT")) {
+                router.write(key.database(), slot, (Object[]) words);
+              }
+            }));
+  }
+
+  /** Loads a library on all primaries, unless another shard has had one of its name. */
+  void addFunctions(CommandRouter router, byte[] code) throws IOException {
+    String name = libraryName(code);
+    ByteKey earlier = libraries.putIfAbsent(name, new ByteKey(code));
+    if (earlier == null) {
+      for (NodeClient client : router.primaries()) {
+        client.call("FUNCTION", "LOAD", "REPLACE", code);
+      }
+    } else if (!Arrays.equals(earlier.bytes(), code)) {
+      progress.say("The library " + name + " differs between shards; the first one is taken.");
+    }
+  }
+
+  static String libraryName(byte[] code) {
+    Matcher name = LIBRARY_NAME.matcher(Bytes.string(code));
+    return name.find() ? name.group(1) : "";
+  }
+
+  /** How many keys it has evicted since the beginning. */
+  long evicted(CommandRouter router) throws IOException {
+    router.flush();
+    long evicted = 0;
+    for (Member node : router.map().primaries()) {
+      long count = router.client(node).infoNumber("stats", "evicted_keys");
+      evicted += Math.max(0, count - evictedBefore.getOrDefault(node.address(), 0L));
+    }
+    return evicted;
+  }
+
+  /** Names the primaries that have taken more than their maxmemory. */
+  void reportFull(CommandRouter router) throws IOException {
+    for (Member node : router.map().primaries()) {
+      Map<String, String> memory = router.client(node).fields("INFO", "memory");
+      long limit = NodeClient.number(memory, "maxmemory_effective");
+      long used = NodeClient.number(memory, "used_memory");
+      if (limit > 0 && used - NodeClient.number(memory, "mem_not_counted_for_evict") > limit) {
+        progress.say(node.address() + " is full: from now on, it evicts keys or refuses writes.");
+      }
+    }
+  }
+
+  /** Fails if one of the first primaries has been replaced by a replica, which may lack writes. */
+  void requireSamePrimaries(CommandRouter router) throws IOException {
+    for (Member node : map.primaries()) {
+      requirePrimary(node, router.client(node));
+    }
+  }
+
+  /** Fails if it has fewer keys than were sent, apart from those that may have expired. */
+  void requireKeys(CommandRouter router, long evicted) throws IOException {
+    long present = 0;
+    for (NodeClient client : router.primaries()) {
+      present += client.keyCounts().values().stream().mapToLong(Long::longValue).sum();
+    }
+    if (present + evicted < lastingKeys.get()) {
+      throw new TransferException(
+          "the target has " + present + " keys, but " + lastingKeys + " without a TTL were sent");
+    }
+  }
+}

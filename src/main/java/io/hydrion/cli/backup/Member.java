@@ -1,0 +1,61 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.util.Slots;
+import java.util.BitSet;
+import java.util.List;
+
+/**
+ * A node as a line of CLUSTER NODES shows it; only primaries have slots.
+ *
+ * @param primary the id of the node that it follows; {@code -}: none
+ * @param isSelf whether it is the one that was asked
+ * @param isResharding whether keys move from it or to it one by one; known only if it was asked
+ */
+public record Member(
+    String id,
+    String host,
+    int port,
+    String primary,
+    BitSet slots,
+    boolean hasFailed,
+    boolean isSelf,
+    boolean isResharding) {
+  private static final String NONE = "-";
+
+  /** A server without a cluster. */
+  static Member alone(String host, int port) {
+    BitSet all = new BitSet();
+    all.set(0, Slots.COUNT);
+    return new Member("", host, port, NONE, all, false, true, false);
+  }
+
+  /** Certificates name hosts, so TLS prefers those to addresses. */
+  public static Member parse(String line, String askedHost, boolean isEncrypted) {
+    String[] words = line.split(" ", -1);
+    String[] names = words[1].split("[@,]", -1);
+    int colon = names[0].lastIndexOf(':');
+    String host =
+        isEncrypted && names.length > 2 && !names[2].isEmpty()
+            ? names[2]
+            : names[0].substring(0, colon);
+    List<String> flags = List.of(words[2].split(",", -1));
+    List<String> ranges = List.of(words).subList(8, words.length);
+    return new Member(
+        words[0],
+        host.isEmpty() ? askedHost : host,
+        Integer.parseInt(names[0].substring(colon + 1)),
+        words[3],
+        ShardMap.parse(ranges.stream().filter(range -> !range.startsWith("[")).toList()),
+        flags.contains("fail") || flags.contains("noaddr") || flags.contains("handshake"),
+        flags.contains("myself"),
+        ranges.stream().anyMatch(range -> range.startsWith("[")));
+  }
+
+  public boolean isPrimary() {
+    return primary.equals(NONE);
+  }
+
+  public String address() {
+    return host + ":" + port;
+  }
+}

@@ -1,0 +1,56 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
+import java.util.Locale;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** Tells the operator what happens. Thread-safe. */
+public final class Progress {
+  private static final long PERIOD_MILLIS = 1000;
+
+  private final Consumer<String> out;
+  private final Clock clock;
+  private long shownMillis;
+  private String shown = "";
+
+  public Progress(Consumer<String> out, Clock clock) {
+    this.out = out;
+    this.clock = clock;
+    shownMillis = clock.monotonicMillis();
+  }
+
+  Clock clock() {
+    return clock;
+  }
+
+  synchronized void say(String line) {
+    out.accept(Printable.line(line));
+  }
+
+  /** Shows the state, at most once a second and if it has changed. */
+  synchronized void update(Supplier<String> state) {
+    if (clock.monotonicMillis() - shownMillis >= PERIOD_MILLIS) {
+      shownMillis = clock.monotonicMillis();
+      String line = state.get();
+      if (!line.equals(shown)) {
+        shown = line;
+        say(line);
+      }
+    }
+  }
+
+  static String megabytes(long bytes) {
+    return String.format(Locale.ROOT, "%.1f MB", bytes / 1e6);
+  }
+
+  static void pause(long millis) throws TransferException {
+    try {
+      Thread.sleep(millis);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new TransferException("interrupted", e);
+    }
+  }
+}

@@ -1,0 +1,276 @@
+package io.hydrion.cli.backup;
+
+import static java.util.stream.Collectors.toMap;
+
+import io.hydrion.cli.backup.Manifest.Part;
+import io.hydrion.cli.backup.Manifest.ShardFile;
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Checks a backup, and sends it to an empty deployment of any size. Belongs to one thread. */
+public final class Restore {
+  /** After how many bytes of a file the target is asked whether it evicts. */
+  private static final int CHECK_BYTES = 16 << 20;
+
+  private final Disk contents;
+  private final Path folder;
+  private final Progress progress;
+  private final Manifest manifest;
+  private final List<ShardContent> shards = new ArrayList<>();
+  private final UserRules users;
+  private final long bytes;
+  private long checkedBytes;
+  private long events;
+
+  /**
+   * Reads all of a backup, and fails if it is incomplete or damaged.
+   *
+   * @param decrypting {@code disk} with a key; null: there is none
+   */
+  public Restore(Disk disk, @Nullable Disk decrypting, Path folder, Progress progress)
+      throws IOException {
+    this.folder = folder;
+    this.progress = progress;
+    manifest = Manifest.read(disk, folder);
+    if (manifest.encrypted() != (decrypting != null)) {
+      throw new TransferException(
+          decrypting == null
+              ? "the backup is encrypted: name its key with --key-file"
+              : "the backup is not encrypted, although --key-file says so");
+    }
+    contents = decrypting == null ? disk : decrypting;
+    bytes = manifest.shards().stream().mapToLong(shard -> shard.file().bytes()).sum();
+    users =
+        UserRules.of(
+            Stream.of(
+                Bytes.string(Manifest.readAll(contents, checked(disk, manifest.users())))
+                    .split("\n", -1)));
+    for (ShardFile shard : manifest.shards()) {
+      Path file = checked(disk, shard.file());
+      ShardContent content =
+          ShardContent.read(contents, file, ShardMap.parse(shard.slots()), this::countChecked);
+      if (content.keys != shard.keys() || content.events != shard.events()) {
+        throw new TransferException(file + " does not have what " + Manifest.FILE + " says");
+      }
+      shards.add(content);
+    }
+    progress.say(
+        "The backup of %s at %s is intact: %d keys, %d events and %d users."
+            .formatted(manifest.source(), manifest.time(), keys(), events(), users.count()));
+  }
+
+  private long keys() {
+    return shards.stream().mapToLong(shard -> shard.keys).sum();
+  }
+
+  private long events() {
+    return shards.stream().mapToLong(shard -> shard.events).sum();
+  }
+
+  private Path checked(Disk disk, Part part) throws IOException {
+    if (!part.name().matches("\\w[\\w.-]*")) {
+      throw new TransferException(Manifest.FILE + " names a file outside the backup");
+    }
+    Path file = folder.resolve(part.name());
+    Part found = Part.of(disk, file, this::countChecked);
+    if (!found.equals(part)) {
+      throw new TransferException(
+          found.bytes() == part.bytes()
+              ? file + " is damaged: its checksum is wrong"
+              : file + " is damaged: it has " + found.bytes() + " bytes of " + part.bytes());
+    }
+    return file;
+  }
+
+  private void countChecked(long more) {
+    checkedBytes += more;
+    long percent = Math.min(100, 50 * checkedBytes / Math.max(1, bytes)); // it is read twice
+    progress.update(() -> "Checked " + percent + " % of " + Progress.megabytes(bytes));
+  }
+
+  /**
+   * Restores keys, functions, events and users, in this order: the first can be flushed again, and
+   * the last may change the password.
+   *
+   * @param allowsEviction whether the target may evict keys to make room
+   */
+  public void into(Deployment target, UserRules.Mode userMode, boolean allowsEviction)
+      throws IOException {
+    Destination destination = new Destination(target, progress);
+    try (CommandRouter router = destination.newRouter(client -> {})) {
+      List<StoreDefinition> stores =
+          shards.stream().flatMap(shard -> shard.stores.stream()).toList();
+      Set<Integer> databases = new TreeSet<>();
+      shards.forEach(shard -> databases.addAll(shard.databases));
+      destination.stores.check(
+          router,
+          stores.stream()
+              .collect(
+                  toMap(StoreDefinition::name, StoreDefinition::number, (first, next) -> first)),
+          databases);
+      try {
+        for (StoreDefinition store : stores) {
+          destination.stores.add(router, store);
+        }
+        destination.stores.suspendOwn(router, databases);
+        new Sender(destination, router, allowsEviction).sendAll();
+      } catch (IOException e) {
+        destination.stores.abandon(target);
+        progress.say("The target has only a part of the backup. Empty it before the next attempt.");
+        throw e;
+      }
+    }
+    users.create(target, userMode, progress);
+    progress.say(
+        "Restored %d keys, %d events and %d function libraries."
+            .formatted(destination.keys(), events, destination.libraries()));
+  }
+
+  private final class Sender implements RdbPayloads.Sink {
+    private final Destination destination;
+    private final CommandRouter router;
+    private final boolean allowsEviction;
+    private long uncheckedBytes;
+
+    /** The shard whose events are being sent; null while keys are. */
+    private @Nullable ShardContent eventsOf;
+
+    Sender(Destination destination, CommandRouter router, boolean allowsEviction) {
+      this.destination = destination;
+      this.router = router;
+      this.allowsEviction = allowsEviction;
+    }
+
+    void sendAll() throws IOException {
+      for (ShardFile shard : manifest.shards()) {
+        BitSet slots = ShardMap.parse(shard.slots());
+        send(shard, key -> slots.get(ShardMap.slot(key)));
+      }
+      long unused = checkEviction();
+      for (ShardContent shard : shards) {
+        for (byte[] code : shard.functions) {
+          destination.addFunctions(router, code);
+        }
+      }
+      for (int i = 0; i < shards.size(); i++) {
+        eventsOf = shards.get(i);
+        if (eventsOf.hasRecords) {
+          send(manifest.shards().get(i), key -> false);
+        }
+      }
+      long evicted = checkEviction();
+      destination.requireSamePrimaries(router);
+      destination.requireKeys(router, evicted);
+      List<String> full = destination.stores.finish(router);
+      if (!full.isEmpty() && !allowsEviction) {
+        throw new TransferException(
+            "the stores " + full + " are over their limits, and evict keys: say --allow-eviction");
+      }
+      destination.reportFull(router);
+      if (evicted > 0) {
+        progress.say("The target has evicted " + evicted + " keys.");
+      }
+    }
+
+    private void send(ShardFile shard, Predicate<byte[]> keys) throws IOException {
+      try (Disk.Input in = contents.open(folder.resolve(shard.file().name()))) {
+        RdbPayloads.read(in, keys, this).close();
+      }
+    }
+
+    private long checkEviction() throws IOException {
+      uncheckedBytes = 0;
+      long evicted = destination.evicted(router);
+      if (evicted > 0 && !allowsEviction) {
+        throw new TransferException(
+            "the target has evicted "
+                + evicted
+                + " keys: raise its maxmemory, or say --allow-eviction");
+      }
+      return evicted;
+    }
+
+    @Override
+    public void key(RdbPayloads.Key key) throws IOException {
+      destination.add(router, key);
+      uncheckedBytes += key.name().length + key.payload().size();
+      if (uncheckedBytes > CHECK_BYTES) {
+        long unused = checkEviction();
+      }
+      progress.update(() -> "Restored " + destination.keys() + " of " + keys() + " keys");
+    }
+
+    @Override
+    public void function(byte[] code) {} // the check has collected them
+
+    @Override
+    public void auxField(String name, RdbString value) throws IOException {
+      if (eventsOf == null) {
+        return;
+      }
+      List<Entry> records = new ArrayList<>();
+      eventsOf.forEachOwnRecord(
+          name,
+          value,
+          record -> {
+            byte[] copy = new byte[record.size()];
+            int unused = record.put(copy, 0);
+            records.add(new Entry(ShardMap.slot(record.streamBytes()), copy));
+            events += record.kind() == EventRecord.Kind.EVENT ? 1 : 0;
+          });
+      sendEvents(records);
+      progress.update(() -> "Restored " + events + " of " + events() + " events");
+    }
+
+    /** Gives each primary its records in their order. A node skips those that it has already. */
+    private void sendEvents(List<Entry> records) throws IOException {
+      List<Entry> left = records;
+      for (int attempt = 0; !left.isEmpty(); attempt++) {
+        Map<Member, List<Entry>> byOwner = new IdentityHashMap<>();
+        for (Entry record : left) {
+          byOwner
+              .computeIfAbsent(router.map().owner(record.slot), k -> new ArrayList<>())
+              .add(record);
+        }
+        left = new ArrayList<>();
+        IOException refusal = null;
+        for (Map.Entry<Member, List<Entry>> each : byOwner.entrySet()) {
+          ByteArrayOutputStream joined = new ByteArrayOutputStream();
+          each.getValue().forEach(record -> joined.writeBytes(record.bytes));
+          NodeClient client = router.client(each.getKey());
+          if (client.attempt("EVENT.RESTORE", joined.toByteArray()) instanceof ReplyError error) {
+            refusal = client.refusal("events", error);
+            if (!NodeClient.isPassing(error)) {
+              throw refusal;
+            }
+            left.addAll(each.getValue());
+          }
+        }
+        if (refusal != null) {
+          router.awaitRetry(attempt, refusal);
+        }
+      }
+    }
+  }
+
+  /** A record of the event store. */
+  private record Entry(int slot, byte[] bytes) {}
+}

@@ -1,0 +1,116 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The nodes of a deployment as one of them sees it. A single server has all slots. Immutable.
+ *
+ * @param nodes in the order of their first slots
+ */
+record ShardMap(boolean isCluster, List<Member> nodes) {
+  /** Asks a node that has been reached at this address. */
+  static ShardMap of(NodeClient node, String host, int port) throws IOException {
+    if (node.infoNumber("cluster", "cluster_enabled") == 0) {
+      return new ShardMap(false, List.of(Member.alone(host, port)));
+    }
+    return new ShardMap(
+        true,
+        NodeClient.text(node.call("CLUSTER", "NODES"))
+            .lines()
+            .map(line -> Member.parse(line, host, node.isEncrypted()))
+            .sorted(Comparator.comparingInt(member -> member.slots().nextSetBit(0)))
+            .toList());
+  }
+
+  /**
+   * The slots of ranges such as {@code 0-99} and {@code 200}.
+   *
+   * @throws IllegalArgumentException for anything else
+   */
+  static BitSet parse(List<String> ranges) {
+    BitSet slots = new BitSet();
+    for (String range : ranges) {
+      String[] ends = range.split("-", 2);
+      int first = Integer.parseInt(ends[0]);
+      int last = Integer.parseInt(ends[ends.length - 1]);
+      if (first > last || last >= Slots.COUNT) {
+        throw new IllegalArgumentException("no range of slots: " + range);
+      }
+      slots.set(first, last + 1);
+    }
+    return slots;
+  }
+
+  static List<String> ranges(BitSet slots) {
+    List<String> ranges = new ArrayList<>();
+    for (int first = slots.nextSetBit(0); first >= 0; ) {
+      int end = slots.nextClearBit(first);
+      ranges.add(first + "-" + (end - 1));
+      first = slots.nextSetBit(end);
+    }
+    return ranges;
+  }
+
+  /** Whether each slot is in exactly one of the sets. */
+  static boolean isPartition(List<BitSet> sets) {
+    BitSet all = new BitSet();
+    sets.forEach(all::or);
+    return all.cardinality() == Slots.COUNT
+        && sets.stream().mapToInt(BitSet::cardinality).sum() == Slots.COUNT;
+  }
+
+  static int slot(byte[] key) {
+    return Slots.of(key, 0, key.length);
+  }
+
+  /** The nodes that have slots. */
+  List<Member> primaries() {
+    return nodes.stream().filter(node -> !node.slots().isEmpty()).toList();
+  }
+
+  /** The slots of each primary. */
+  List<BitSet> slots() {
+    return primaries().stream().map(Member::slots).toList();
+  }
+
+  /** The slots of each primary by its address. */
+  Map<String, BitSet> owners() {
+    Map<String, BitSet> owners = new HashMap<>();
+    primaries().forEach(node -> owners.put(node.address(), node.slots()));
+    return owners;
+  }
+
+  Member owner(int slot) throws IOException {
+    for (Member node : nodes) {
+      if (node.slots().get(slot)) {
+        return node;
+      }
+    }
+    throw new IOException("no node has slot " + slot);
+  }
+
+  /** Returns this map if all slots have a primary that works. */
+  ShardMap requireServed() throws IOException {
+    if (!isPartition(slots()) || primaries().stream().anyMatch(Member::hasFailed)) {
+      throw new IOException("the cluster does not serve all slots");
+    }
+    return this;
+  }
+
+  /** Fails unless the node that was asked has exactly these slots, each with all of its keys. */
+  void requireOwn(Member expected) throws IOException {
+    if (nodes.stream()
+        .noneMatch(
+            node ->
+                node.isSelf() && !node.isResharding() && node.slots().equals(expected.slots()))) {
+      throw new IOException("slots of " + expected.address() + " are moving");
+    }
+  }
+}

@@ -1,0 +1,148 @@
+package io.hydrion.cli.backup;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** The users of a deployment, with their rules as ACL LIST shows them. */
+public final class UserRules {
+  /** What to do with the users of the source. */
+  public enum Mode {
+    /** Create those that the target lacks. */
+    ADD,
+    /** Also replace those that it has. */
+    REPLACE,
+    SKIP
+  }
+
+  private final Map<String, String> byName = new TreeMap<>();
+
+  private UserRules() {}
+
+  /** Parses lines {@code user name rules}. */
+  static UserRules of(Stream<String> lines) {
+    UserRules users = new UserRules();
+    lines
+        .map(line -> line.split(" ", 3))
+        .filter(words -> words.length == 3)
+        .forEach(words -> users.byName.put(words[1], words[2]));
+    return users;
+  }
+
+  private static UserRules of(NodeClient node) throws IOException {
+    return of(NodeClient.list(node.call("ACL", "LIST")).stream().map(NodeClient::text));
+  }
+
+  /** Those of all nodes; of users that differ, that of the first. */
+  static UserRules of(List<NodeClient> nodes, Progress progress) throws IOException {
+    UserRules all = new UserRules();
+    Set<String> different = new TreeSet<>();
+    for (NodeClient node : nodes) {
+      of(node)
+          .byName
+          .forEach(
+              (name, rules) -> {
+                if (!all.byName.computeIfAbsent(name, key -> rules).equals(rules)) {
+                  different.add(name);
+                }
+              });
+    }
+    if (!different.isEmpty()) {
+      progress.say("Users that differ between nodes are taken from the first: " + different);
+    }
+    return all;
+  }
+
+  int count() {
+    return byName.size();
+  }
+
+  /** The content of an ACL file. */
+  byte[] file() {
+    StringBuilder text = new StringBuilder();
+    byName.forEach((name, rules) -> text.append("user " + name + " " + rules + "\n"));
+    return Bytes.of(text.toString());
+  }
+
+  /** Creates them on all nodes: replicas do not get users from their primaries. */
+  void create(Deployment target, Mode mode, Progress progress) throws IOException {
+    if (mode == Mode.SKIP) {
+      return;
+    }
+    Set<String> created = new TreeSet<>();
+    Set<String> kept = new TreeSet<>();
+    boolean isSaved = true;
+    ShardMap map = target.map();
+    try (CommandRouter router = new CommandRouter(target, map)) {
+      // All log in first, since the password may change. A cluster may share changes at once.
+      Map<NodeClient, List<String>> missing = new LinkedHashMap<>();
+      for (Member node : map.nodes()) {
+        if (node.hasFailed()) {
+          progress.say(node.address() + " has failed, and gets no users.");
+        } else {
+          NodeClient client = router.client(node);
+          missing.put(client, toCreate(of(client), mode, target.user(), kept));
+        }
+      }
+      for (Map.Entry<NodeClient, List<String>> each : missing.entrySet()) {
+        for (String name : each.getValue()) {
+          set(each.getKey(), name);
+          created.add(name);
+        }
+        isSaved &=
+            each.getValue().isEmpty()
+                || !(each.getKey().attempt("ACL", "SAVE") instanceof ReplyError);
+      }
+    }
+    if (!created.isEmpty()) {
+      progress.say("Users created or replaced: " + created);
+    }
+    if (!isSaved) {
+      progress.say("They are in no ACL file: run CONFIG REWRITE on each node to save them.");
+    }
+    if (!kept.isEmpty()) {
+      progress.say("Users that keep the target's own rules, without --users replace: " + kept);
+    }
+  }
+
+  /** The names to set, with the tool's own last: it may lose its permissions. */
+  private List<String> toCreate(UserRules present, Mode mode, String own, Set<String> kept) {
+    List<String> names = new ArrayList<>();
+    byName.forEach(
+        (name, rules) -> {
+          String old = present.byName.get(name);
+          if (old == null || !words(old).equals(words(rules))) {
+            (old == null || mode == Mode.REPLACE ? names : kept).add(name);
+          }
+        });
+    names.sort(Comparator.comparing(own::equals));
+    return names;
+  }
+
+  /** Leaves out what Valkey shows for all users, and what has no effect here. */
+  private static List<String> words(String rules) {
+    return Stream.of(rules.split(" ", -1))
+        .filter(word -> !word.equals("alldbs") && !word.equals("sanitize-payload"))
+        .toList();
+  }
+
+  private void set(NodeClient node, String name) throws IOException {
+    List<String> command = new ArrayList<>(List.of("ACL", "SETUSER", name, "reset"));
+    command.addAll(words(requireNonNull(byName.get(name))));
+    if (node.attempt(command.toArray()) instanceof ReplyError error) {
+      throw new TransferException(
+          "all data has arrived, but " + node.refusal("the user " + name, error).getMessage());
+    }
+  }
+}

@@ -1,0 +1,169 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.service.JsonValue;
+import io.hydrion.persistence.rdb.RdbReader;
+import io.hydrion.persistence.rdb.ValueSink;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.util.ByteRanges;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import java.io.IOException;
+
+/**
+ * A hash of what a value contains, whatever its encoding. It leaves out what replication does not
+ * carry exactly: the times and delivery counts of a stream's consumers.
+ */
+final class ValueDigest implements ValueSink {
+  private static final int FOOT = 10;
+  private static final long SEED = SeededHash.newSeed();
+
+  private final long horizon;
+
+  /** The sum over all elements; those that have an order include their place. */
+  private long sum;
+
+  private long elements;
+  private long group;
+  private long consumer;
+
+  private ValueDigest(long horizon) {
+    this.horizon = horizon;
+  }
+
+  /**
+   * The hash of a reply of DUMP; 0 for no value.
+   *
+   * @param horizon fields that expire until this time do not count, in ms since the epoch
+   * @throws RdbFormatException when it is invalid
+   */
+  static long of(byte[] payload, long horizon) {
+    ValueDigest digest = new ValueDigest(horizon);
+    if (payload.length > FOOT) {
+      int end = payload.length - FOOT;
+      new RdbReader(payload, 0, end, Bytes.getShort(payload, end), digest).readValue();
+    }
+    return digest.sum;
+  }
+
+  private static long hash(RdbString text) {
+    return SeededHash.of(text.bytes(), text.offset(), text.length(), SEED);
+  }
+
+  private void add(char kind, long... parts) {
+    long hash = kind;
+    for (long part : parts) {
+      hash = SeededHash.of(SeededHash.of(hash) + part);
+    }
+    sum += hash;
+  }
+
+  @Override
+  public void string(RdbString value) {
+    add('s', hash(value));
+  }
+
+  /** Of a sketch only the type counts: the same commands need not give the same on two servers. */
+  @Override
+  public void object(ModuleInput saved) {
+    add('o', saved.moduleName().hashCode());
+    if (saved.moduleName().equals(JsonValue.TYPE.moduleName())) {
+      try {
+        addJson(0, ((JsonValue) JsonValue.TYPE.loader().load(saved, Long.MAX_VALUE)).document());
+      } catch (IOException e) {
+        throw new RdbFormatException(String.valueOf(e.getMessage()));
+      }
+    }
+  }
+
+  /**
+   * Adds each value with a hash of its path, so the order of an object's members does not count.
+   */
+  private void addJson(long path, Json value) {
+    JsonKind kind = value.kind();
+    add('j', path, kind.isContainer() ? kind.label().hashCode() : SeededHash.of(value.toBytes()));
+    for (JsonCursor member = new JsonCursor(value, JsonBudget.unlimited()); member.next(); ) {
+      long step = kind == JsonKind.OBJECT ? SeededHash.of(member.name().toBytes()) : member.index();
+      addJson(SeededHash.of(SeededHash.of(path) + step), member.value());
+    }
+  }
+
+  @Override
+  public void listElement(RdbString element) {
+    add('l', elements++, hash(element));
+  }
+
+  @Override
+  public void setMember(RdbString member) {
+    add('m', hash(member));
+  }
+
+  @Override
+  public void sortedSetMember(RdbString member, double score) {
+    add('z', hash(member), Double.doubleToLongBits(score + 0.0)); // -0 is 0 in some encodings
+  }
+
+  @Override
+  public void hashField(RdbString field, RdbString value, long expireAt) {
+    if (expireAt > horizon) {
+      add('h', hash(field), hash(value), expireAt);
+    }
+  }
+
+  @Override
+  public void arrayElement(long index, RdbString element) {
+    add('a', index, hash(element));
+  }
+
+  @Override
+  public void arrayNext(long index) {
+    add('n', index);
+  }
+
+  @Override
+  public void streamEntry(long ms, long seq, ByteRanges words, int count) {
+    for (int i = 0; i < count; i++) {
+      add('x', ms, seq, i, SeededHash.of(words.bytes(i), words.offset(i), words.length(i), SEED));
+    }
+  }
+
+  @Override
+  public void stream(StreamState state) {
+    add('X', state.length(), state.lastMs(), state.lastSeq());
+  }
+
+  @Override
+  public void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead) {
+    group = hash(name);
+    add('g', group, lastMs, lastSeq);
+  }
+
+  @Override
+  public void streamConsumer(RdbString name, long seenAt, long activeAt) {
+    consumer = hash(name);
+  }
+
+  @Override
+  public void streamPending(long ms, long seq, long deliveredAt, long deliveries) {
+    add('p', group, consumer, ms, seq);
+  }
+
+  @Override
+  public void streamReleased(long ms, long seq, long deliveries) {
+    add('r', group, ms, seq);
+  }
+
+  @Override
+  public void idempotencySettings(int seconds, int sizeMax) {}
+
+  @Override
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {}
+
+  @Override
+  public void idempotencyCounts(long added, long duplicates) {}
+}

@@ -1,0 +1,159 @@
+package io.hydrion.cli.backup;
+
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+
+/** Compares all keys, expiry times and functions of two deployments. Belongs to one thread. */
+final class Verification {
+  /** What expires this soon counts as gone: the two are asked at different times. */
+  private static final long HORIZON_MILLIS = 2000;
+
+  private static final int ROUNDS = 3;
+  private static final int SHOWN_MAX = 10;
+
+  /** Brings the target up to date, or fails to end the comparison. */
+  interface CatchUp {
+    void run() throws IOException;
+  }
+
+  private final CommandRouter source;
+  private final CommandRouter target;
+  private final CatchUp catchUp;
+  private final Progress progress;
+  private long compared;
+  private long differences;
+
+  Verification(CommandRouter source, CommandRouter target, CatchUp catchUp, Progress progress) {
+    this.source = source;
+    this.target = target;
+    this.catchUp = catchUp;
+    this.progress = progress;
+  }
+
+  long compared() {
+    return compared;
+  }
+
+  /** Returns the number of differences, of which it shows the first. */
+  long run() throws IOException {
+    for (int database : source.databases()) {
+      source.scan(
+          database,
+          keys -> {
+            compare(database, keys);
+            compared += keys.size();
+            progress.update(() -> "Compared " + compared + " keys");
+          });
+    }
+    for (int database : target.databases()) {
+      target.scan(database, keys -> compare(database, lackedBySource(database, keys)));
+    }
+    compareFunctions();
+    return differences;
+  }
+
+  private List<byte[]> lackedBySource(int database, List<byte[]> keys) throws IOException {
+    List<byte[]> lacked = new ArrayList<>();
+    for (byte[] key : keys) {
+      source.add(
+          database,
+          key,
+          exists -> {
+            if (Long.valueOf(0).equals(exists)) {
+              lacked.add(key);
+            }
+          },
+          "EXISTS",
+          key);
+    }
+    source.flush();
+    return lacked;
+  }
+
+  /** A difference counts only if it stays: a deletion may be on its way. */
+  private void compare(int database, List<byte[]> keys) throws IOException {
+    List<byte[]> different = keys;
+    for (int round = 0; round < ROUNDS && !different.isEmpty(); round++) {
+      if (round > 0) {
+        catchUp.run();
+      }
+      long horizon = progress.clock().millis() + HORIZON_MILLIS;
+      long[] expected = digests(source, database, different, horizon);
+      long[] found = digests(target, database, different, horizon);
+      different =
+          IntStream.range(0, found.length)
+              .filter(i -> found[i] != expected[i])
+              .mapToObj(different::get)
+              .toList();
+    }
+    for (byte[] key : different) {
+      differs(
+          "the key " + Printable.abbreviate(Bytes.string(key), 200) + " in database " + database);
+    }
+  }
+
+  /** A hash of each key's value and expiry time; 0 for one that is gone. */
+  private static long[] digests(CommandRouter of, int database, List<byte[]> keys, long horizon)
+      throws IOException {
+    long[] values = new long[keys.size()];
+    long[] expiries = new long[keys.size()];
+    try {
+      for (int i = 0; i < values.length; i++) {
+        int at = i;
+        byte[] key = keys.get(i);
+        of.add(
+            database,
+            key,
+            dump -> values[at] = ValueDigest.of(NodeClient.bytes(dump), horizon),
+            "DUMP",
+            key);
+        of.add(
+            database,
+            key,
+            time -> expiries[at] = time instanceof Long millis ? millis : 0,
+            "PEXPIRETIME",
+            key);
+      }
+      of.flush();
+    } catch (RdbFormatException e) {
+      throw new TransferException("a value cannot be compared: " + e.getMessage(), e);
+    }
+    for (int i = 0; i < values.length; i++) {
+      boolean isGone = values[i] == 0 || (expiries[i] != -1 && expiries[i] <= horizon);
+      values[i] = isGone ? 0 : values[i] + expiries[i];
+    }
+    return values;
+  }
+
+  private void compareFunctions() throws IOException {
+    Set<ByteKey> codes = new HashSet<>();
+    Set<String> names = new HashSet<>();
+    for (NodeClient node : source.primaries()) {
+      for (byte[] code : node.functions()) {
+        codes.add(new ByteKey(code));
+        names.add(Destination.libraryName(code));
+      }
+    }
+    for (NodeClient node : target.primaries()) {
+      List<ByteKey> found = node.functions().stream().map(ByteKey::new).toList();
+      if (found.size() != names.size() || !codes.containsAll(found)) {
+        differs("the functions");
+        return;
+      }
+    }
+  }
+
+  private void differs(String what) {
+    if (++differences <= SHOWN_MAX) {
+      progress.say("Differs: " + what);
+    }
+  }
+}

@@ -1,8 +1,0 @@
-/**
- * Finds events by stream and by ID: the newest in memory, the others in immutable files. The
- * appender's thread writes; any thread may read.
- */
-@NullMarked
-package io.hydrion.event.index;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The values of the event store's API: events, selections and results. All are immutable. */
-@NullMarked
-package io.hydrion.event;
-
-import org.jspecify.annotations.NullMarked;

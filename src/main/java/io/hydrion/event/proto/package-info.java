@@ -1,8 +1,0 @@
-/**
- * The gRPC messages of the event store, generated from {@code src/main/proto}, and their
- * conversion.
- */
-@NullMarked
-package io.hydrion.event.proto;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * The event store as part of a server: {@code EventService} opens it, {@code EventCommands} are
- * EVENT.*, and the rest connects it to subscribers, replicas and the cluster. Thread-safe.
- */
-@NullMarked
-package io.hydrion.event.service;
-
-import org.jspecify.annotations.NullMarked;

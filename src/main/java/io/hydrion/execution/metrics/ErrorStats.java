@@ -1,0 +1,96 @@
+package io.hydrion.execution.metrics;
+
+import io.hydrion.util.text.Printable;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** How many error replies there were, by error code (INFO errorstats). Thread-safe. */
+public final class ErrorStats {
+  private static final Logger LOG = LogManager.getLogger(ErrorStats.class);
+
+  /**
+   * The most codes. Scripts can make up their own; if they do so without end, codes are no longer
+   * counted until the next reset.
+   */
+  static final int CODES_MAX = 128;
+
+  private static final int CODE_LENGTH_MAX = 30;
+
+  private static final String DISABLED = "ERRORSTATS_DISABLED";
+
+  private final Map<String, AtomicLong> byCode = new ConcurrentHashMap<>();
+  private final LongAdder total = new LongAdder();
+  private volatile boolean disabled;
+
+  public void count(String error) {
+    total.increment();
+    if (disabled) {
+      return;
+    }
+    String code = code(error);
+    AtomicLong counter = byCode.get(code);
+    if (counter == null) {
+      addCode(code);
+    } else {
+      counter.incrementAndGet();
+    }
+  }
+
+  /** The first word of the reply; as in Redis, ERR if that is too long or the only one. */
+  private static String code(String error) {
+    for (int i = 0; i < error.length() && i <= CODE_LENGTH_MAX; i++) {
+      char c = error.charAt(i);
+      if (c == ' ' || c == '\r' || c == '\n') {
+        return error.substring(0, i);
+      }
+    }
+    return "ERR";
+  }
+
+  private synchronized void addCode(String code) {
+    if (disabled) {
+      return;
+    }
+    if (byCode.size() < CODES_MAX || byCode.containsKey(code)) {
+      byCode.computeIfAbsent(code, c -> new AtomicLong()).incrementAndGet();
+      return;
+    }
+    disabled = true;
+    LOG.warn(
+        "Errorstats stopped adding new errors: there are too many codes, which scripts may have"
+            + " made up. CONFIG RESETSTAT turns them on again.");
+    LOG.warn("Current errors code list: {}", Printable.line(String.join(", ", byCode().keySet())));
+    byCode.clear();
+    byCode.put(DISABLED, new AtomicLong(1));
+  }
+
+  public long total() {
+    return total.sum();
+  }
+
+  /** How many errors had this code, since the last reset. */
+  public long total(String code) {
+    return byCode.get(code) instanceof AtomicLong counter ? counter.get() : 0;
+  }
+
+  /** How many codes have been dropped because there were too many. */
+  public int dropped() {
+    return disabled ? CODES_MAX : 0;
+  }
+
+  /** Counts by code, sorted by code. */
+  public Map<String, AtomicLong> byCode() {
+    return new TreeMap<>(byCode);
+  }
+
+  public synchronized void reset() {
+    byCode.clear();
+    total.reset();
+    disabled = false;
+  }
+}

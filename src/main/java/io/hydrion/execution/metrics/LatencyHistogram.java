@@ -1,0 +1,97 @@
+package io.hydrion.execution.metrics;
+
+import java.util.Arrays;
+
+/**
+ * A latency histogram of one command: each bucket is a thirty-second of a power of two of
+ * nanoseconds, up to a second.
+ */
+public final class LatencyHistogram {
+  private static final int PARTS_SHIFT = 5;
+  private static final int PARTS = 1 << PARTS_SHIFT;
+  private static final long MAX_NS = 1_000_000_000;
+
+  /** How many buckets there are. */
+  static final int BUCKETS = bucket(MAX_NS) + 1;
+
+  public static final LatencyHistogram EMPTY = new LatencyHistogram(new long[BUCKETS]);
+
+  private final long[] counts;
+  private final long total;
+
+  LatencyHistogram(long[] counts) {
+    this.counts = counts;
+    long sum = 0;
+    for (long count : counts) {
+      sum += count;
+    }
+    total = sum;
+  }
+
+  /** The bucket of a latency. Each small value has a bucket of its own. */
+  static int bucket(long ns) {
+    long value = Math.min(Math.max(ns, 1), MAX_NS);
+    int shift = Math.max(0, 63 - PARTS_SHIFT - Long.numberOfLeadingZeros(value));
+    return (shift << PARTS_SHIFT) + (int) (value >>> shift);
+  }
+
+  /** The largest latency that a bucket counts, in nanoseconds. */
+  static long bucketMaxNs(int bucket) {
+    if (bucket < 2 * PARTS) {
+      return bucket;
+    }
+    int shift = (bucket >>> PARTS_SHIFT) - 1;
+    long part = PARTS + (bucket & (PARTS - 1));
+    return (part + 1 << shift) - 1;
+  }
+
+  /** The calls that have been added since an earlier state. */
+  public LatencyHistogram minus(LatencyHistogram earlier) {
+    long[] added = new long[BUCKETS];
+    Arrays.setAll(added, i -> counts[i] - earlier.counts[i]);
+    return new LatencyHistogram(added);
+  }
+
+  /** How many calls were counted. */
+  public long total() {
+    return total;
+  }
+
+  /** The given percentile of the latencies, in nanoseconds. */
+  public long percentileNs(double percent) {
+    long wanted = Math.max(1, (long) (Math.min(percent, 100) / 100 * total + 0.5));
+    long seen = 0;
+    for (int i = 0; i < counts.length; i++) {
+      seen += counts[i];
+      if (seen >= wanted) {
+        return bucketMaxNs(i);
+      }
+    }
+    return 0;
+  }
+
+  /** Receives the steps of a cumulative distribution. */
+  @FunctionalInterface
+  public interface Step {
+    /** This many calls took at most this many microseconds. */
+    void upTo(long micros, long calls);
+  }
+
+  /** Reports the cumulative counts at powers of two of about a microsecond, where they increase. */
+  public void cumulative(Step to) {
+    long seen = 0;
+    long given = 0;
+    int bucket = 0;
+    for (long limit = 1024; given < total; limit *= 2) {
+      long end = limit + limit / PARTS;
+      while (bucket < counts.length && bucketMaxNs(bucket) < end) {
+        seen += counts[bucket++];
+      }
+      if (seen > given) {
+        // Redis labels its steps by the upper end of the last, narrower bucket.
+        to.upTo((limit + limit / 128 - 1) / 1000, seen);
+        given = seen;
+      }
+    }
+  }
+}

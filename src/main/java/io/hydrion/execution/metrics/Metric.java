@@ -1,0 +1,253 @@
+package io.hydrion.execution.metrics;
+
+import static io.hydrion.execution.metrics.Metric.Type.COUNTER;
+import static io.hydrion.execution.metrics.Metric.Type.GAUGE;
+import static io.hydrion.execution.metrics.Metric.Type.SUMMARY;
+
+import java.util.Locale;
+
+/**
+ * The metrics. In lower case, a constant is the field of INFO. For Prometheus it has the name that
+ * redis_exporter gives it, so that the same dashboards and alerts work.
+ */
+public enum Metric {
+  UPTIME_IN_SECONDS(GAUGE, "Seconds since the start"),
+  PROCESS_ID(GAUGE, "The ID of the process"),
+  IO_THREADS_ACTIVE(GAUGE, "1 with several I/O threads"),
+  HZ(GAUGE, "Runs of periodic tasks per second"),
+  CONFIGURED_HZ(GAUGE, "The directive hz"),
+  CONNECTED_CLIENTS(GAUGE, "Connections, without replicas"),
+  BLOCKED_CLIENTS(GAUGE, "Clients in a blocking command"),
+  CLIENTS_WAITING_FOR_MEMORY(GAUGE, "Clients whose large requests or replies wait for memory"),
+  MAXCLIENTS(GAUGE, "max_clients", "The limit of connections"),
+  TRACKING_CLIENTS(GAUGE, "Clients with client-side caching"),
+  PUBSUB_CLIENTS(GAUGE, "Clients with subscriptions"),
+  WATCHING_CLIENTS(GAUGE, "Clients that watch keys"),
+  CLIENTS_IN_TIMEOUT_TABLE(GAUGE, "Blocked clients with a timeout"),
+  TOTAL_WATCHED_KEYS(GAUGE, "Watched keys"),
+  TOTAL_BLOCKING_KEYS(GAUGE, "Keys that clients block on"),
+  TOTAL_BLOCKING_KEYS_ON_NOKEY(GAUGE, "Those whose deletion unblocks"),
+  CLIENT_RECENT_MAX_OUTPUT_BUFFER(
+      GAUGE, "client_recent_max_output_buffer_bytes", "Largest output buffer"),
+  CLIENT_RECENT_MAX_INPUT_BUFFER(
+      GAUGE, "client_recent_max_input_buffer_bytes", "Largest query buffer"),
+  USED_MEMORY(GAUGE, "memory_used_bytes", "Bytes in the memory budget"),
+  USED_MEMORY_RSS(GAUGE, "memory_used_rss_bytes", "Resident set size"),
+  USED_MEMORY_PEAK(GAUGE, "memory_used_peak_bytes", "Peak of used memory"),
+  USED_MEMORY_LUA(GAUGE, "memory_used_lua_bytes", "Data of scripts"),
+  USED_MEMORY_OVERHEAD(GAUGE, "memory_used_overhead_bytes", "Used memory besides the data"),
+  USED_MEMORY_STARTUP(GAUGE, "memory_used_startup_bytes", Metric.UNUSED),
+  USED_MEMORY_DATASET(GAUGE, "memory_used_dataset_bytes", "Keys and values"),
+  USED_MEMORY_VM_EVAL(GAUGE, "memory_used_vm_eval_bytes", "Data of scripts"),
+  USED_MEMORY_SCRIPTS_EVAL(GAUGE, "memory_used_scripts_eval_bytes", "Code of scripts"),
+  USED_MEMORY_VM_FUNCTIONS(GAUGE, "memory_used_vm_functions_bytes", "Data of functions"),
+  USED_MEMORY_SCRIPTS(GAUGE, "memory_used_scripts_bytes", "Code of scripts and functions"),
+  USED_MEMORY_FUNCTIONS(GAUGE, "memory_used_functions_bytes", "Code of functions"),
+  USED_MEMORY_VM_TOTAL(GAUGE, "memory_used_vm_total", "Bytes of Lua data"),
+  NUMBER_OF_CACHED_SCRIPTS(GAUGE, "Cached scripts"),
+  NUMBER_OF_FUNCTIONS(GAUGE, "Functions"),
+  NUMBER_OF_LIBRARIES(GAUGE, "Libraries of functions"),
+  MAXMEMORY(GAUGE, "memory_max_bytes", "The directive maxmemory"),
+  MAXMEMORY_EFFECTIVE(GAUGE, "memory_max_effective_bytes", "The limit in force"),
+  WORK_MEMORY_LIMIT(GAUGE, "memory_work_limit_bytes", "The work-memory in force"),
+  ALLOCATOR_ACTIVE(GAUGE, "allocator_active_bytes", "With the gaps in slabs"),
+  ALLOCATOR_ALLOCATED(GAUGE, "allocator_allocated_bytes", "Used memory"),
+  ALLOCATOR_RESIDENT(GAUGE, "allocator_resident_bytes", "With free pages"),
+  ALLOCATOR_FRAG_RATIO(GAUGE, "Active by allocated bytes"),
+  ALLOCATOR_FRAG_BYTES(GAUGE, "Active less allocated bytes"),
+  ALLOCATOR_RSS_RATIO(GAUGE, "Resident by active bytes"),
+  ALLOCATOR_RSS_BYTES(GAUGE, "Resident less active bytes"),
+  MEM_FRAGMENTATION_RATIO(GAUGE, "RSS by used memory"),
+  MEM_FRAGMENTATION_BYTES(GAUGE, "RSS less used memory"),
+  MEM_CLIENTS_SLAVES(GAUGE, Metric.UNUSED),
+  MEM_CLIENTS_NORMAL(GAUGE, "Bytes of client buffers"),
+  MEM_CLUSTER_LINKS(GAUGE, "mem_cluster_links_bytes", Metric.UNUSED),
+  MEM_AOF_BUFFER(GAUGE, "mem_aof_buffer_bytes", "Buffers of the append log"),
+  MEM_REPLICATION_BACKLOG(GAUGE, "mem_replication_backlog_bytes", "The replication backlog"),
+  MEM_NOT_COUNTED_FOR_EVICT(GAUGE, "mem_not_counted_for_eviction_bytes", "Exempt from maxmemory"),
+  MEM_TOTAL_REPLICATION_BUFFERS(GAUGE, "mem_total_replication_buffers_bytes", "Kept for replicas"),
+  LAZYFREE_PENDING_OBJECTS(GAUGE, Metric.UNUSED),
+  LAZYFREED_OBJECTS(GAUGE, "Values that Redis would free lazily"),
+  ACTIVE_DEFRAG_RUNNING(GAUGE, "1 while defragmenting"),
+  LOADING(GAUGE, "loading_dump_file", "1 while files are loaded"),
+  ASYNC_LOADING(GAUGE, "1 during a full sync that serves reads"),
+  RDB_CHANGES_SINCE_LAST_SAVE(GAUGE, "Unsaved changes"),
+  RDB_BGSAVE_IN_PROGRESS(GAUGE, "1 while a snapshot is written"),
+  RDB_LAST_SAVE_TIME(GAUGE, "rdb_last_save_timestamp_seconds", "Time of the last save"),
+  RDB_LAST_BGSAVE_STATUS(GAUGE, "1 if the last save worked"),
+  RDB_LAST_BGSAVE_TIME_SEC(GAUGE, "rdb_last_bgsave_duration_sec", "Of the last save"),
+  RDB_CURRENT_BGSAVE_TIME_SEC(GAUGE, "rdb_current_bgsave_duration_sec", "Of the running save"),
+  RDB_SAVES(COUNTER, "rdb_saves_total", "Saves since the start"),
+  RDB_LAST_COW_SIZE(GAUGE, "rdb_last_cow_size_bytes", "Copied during the last save"),
+  RDB_LAST_LOAD_KEYS_EXPIRED(GAUGE, "rdb_last_load_expired_keys", "Skipped by the last load"),
+  RDB_LAST_LOAD_KEYS_LOADED(GAUGE, "rdb_last_load_loaded_keys", "Keys of the last load"),
+  AOF_ENABLED(GAUGE, "1 with an append log"),
+  AOF_REWRITE_IN_PROGRESS(GAUGE, "1 while the log is rewritten"),
+  AOF_REWRITE_SCHEDULED(GAUGE, "1 while a rewrite waits"),
+  AOF_LAST_REWRITE_TIME_SEC(GAUGE, "aof_last_rewrite_duration_sec", "Of the last rewrite"),
+  AOF_CURRENT_REWRITE_TIME_SEC(GAUGE, "aof_current_rewrite_duration_sec", "Of the running one"),
+  AOF_LAST_COW_SIZE(GAUGE, "aof_last_cow_size_bytes", "Copied during the last rewrite"),
+  AOF_CURRENT_SIZE(GAUGE, "aof_current_size_bytes", "Size of the log"),
+  AOF_BASE_SIZE(GAUGE, "aof_base_size_bytes", "Size after the last rewrite"),
+  AOF_PENDING_REWRITE(GAUGE, "1 while a rewrite waits"),
+  AOF_BUFFER_LENGTH(GAUGE, "Bytes not yet written to the log"),
+  AOF_PENDING_BIO_FSYNC(GAUGE, "1 during an fsync"),
+  AOF_DELAYED_FSYNC(GAUGE, "Fsyncs that were late"),
+  AOF_LAST_BGREWRITE_STATUS(GAUGE, "1 if the last rewrite worked"),
+  AOF_LAST_WRITE_STATUS(GAUGE, "1 if the log can be written"),
+  AUDIT_LAST_WRITE_STATUS(GAUGE, "1 if the audit log can be written"),
+  EVENTS_LAST_WRITE_STATUS(GAUGE, "1 if events can be written"),
+  EVENTS_DAMAGED(GAUGE, "1 if damage has been found in the files of events"),
+  MODULE_FORK_IN_PROGRESS(GAUGE, Metric.UNUSED),
+  MODULE_FORK_LAST_COW_SIZE(GAUGE, Metric.UNUSED),
+  CURRENT_EVICTION_EXCEEDED_TIME(GAUGE, "current_eviction_exceeded_time_ms", "Above maxmemory now"),
+  EXPIRED_STALE_PERC(GAUGE, "expired_stale_percentage", Metric.UNUSED),
+  PUBSUB_CHANNELS(GAUGE, "Channels with subscribers"),
+  PUBSUB_PATTERNS(GAUGE, "Patterns with subscribers"),
+  PUBSUBSHARD_CHANNELS(GAUGE, "Shard channels with subscribers"),
+  TRACKING_TOTAL_KEYS(GAUGE, "Keys that clients may have cached"),
+  TRACKING_TOTAL_ITEMS(GAUGE, "Pairs of such a key and a client"),
+  TRACKING_TOTAL_PREFIXES(GAUGE, "Prefixes whose changes are broadcast"),
+  TRACKING_EVICTED_KEYS(COUNTER, "Keys invalidated because the tracking table was full"),
+  TRACKING_OVERFLOWS(COUNTER, "Caches of clients invalidated for lack of room to name the keys"),
+  MIGRATE_CACHED_SOCKETS(GAUGE, "migrate_cached_sockets_total", Metric.UNUSED),
+  ACTIVE_DEFRAG_HITS(GAUGE, "defrag_hits", "Blocks that were moved"),
+  ACTIVE_DEFRAG_MISSES(GAUGE, "defrag_misses", "Blocks that stayed"),
+  ACTIVE_DEFRAG_KEY_HITS(GAUGE, "defrag_key_hits", "Keys that were moved"),
+  ACTIVE_DEFRAG_KEY_MISSES(GAUGE, "defrag_key_misses", "Keys that stayed"),
+  SLAVE_EXPIRES_TRACKED_KEYS(GAUGE, Metric.UNUSED),
+  CONNECTED_SLAVES(GAUGE, "Connected replicas"),
+  REPL_BACKLOG_SIZE(GAUGE, "replication_backlog_bytes", "Limit of the backlog"),
+  REPL_BACKLOG_ACTIVE(GAUGE, "repl_backlog_is_active", "1 with a backlog"),
+  REPL_BACKLOG_FIRST_BYTE_OFFSET(GAUGE, "Oldest offset in the backlog"),
+  REPL_BACKLOG_HISTLEN(GAUGE, "repl_backlog_history_bytes", "Content of the backlog"),
+  MASTER_REPL_OFFSET(GAUGE, "The replication offset"),
+  SECOND_REPL_OFFSET(GAUGE, "End of the previous replication ID"),
+  SLAVE_PRIORITY(GAUGE, "The directive replica-priority"),
+  SLAVE_REPL_OFFSET(GAUGE, "The offset of this replica"),
+  SYNC_FULL(GAUGE, "replica_resyncs_full", "Full syncs served"),
+  SYNC_PARTIAL_OK(GAUGE, "replica_partial_resync_accepted", "Partial syncs served"),
+  SYNC_PARTIAL_ERR(GAUGE, "replica_partial_resync_denied", "Partial syncs refused"),
+  CLUSTER_ENABLED(GAUGE, "1 in cluster mode"),
+  CLUSTER_IS_LEADER(GAUGE, "1 if this node leads the voters"),
+  CLUSTER_VOTERS(GAUGE, "Nodes that vote on the topology; 0 without a leader"),
+  CLUSTER_REPLICAS_IN_SYNC(GAUGE, "Replicas of all shards that are in sync"),
+  CLUSTER_QUORUM_TOLERANCE(GAUGE, "How many more voters may fail; negative without a majority"),
+  CLUSTER_SHARD_TOLERANCE(GAUGE, "How many more nodes of the weakest shard may fail"),
+  CLUSTER_SET_ASIDE_FILES(GAUGE, "Files with data that this node has dropped, and others may lack"),
+  CLUSTER_PROBLEMS(GAUGE, "Problems that wait for an operator; CLUSTER INFO names them"),
+  TOTAL_CONNECTIONS_RECEIVED(COUNTER, "connections_received_total", "Accepted connections"),
+  TOTAL_COMMANDS_PROCESSED(COUNTER, "commands_processed_total", "Commands run"),
+  REJECTED_CONNECTIONS(COUNTER, "rejected_connections_total", "Refused connections"),
+  REJECTED_CONNECTIONS_IP_FILTER(
+      COUNTER, "rejected_connections_ip_filter_total", "Refused or closed by ip-allow and ip-deny"),
+  REJECTED_CONNECTIONS_PER_IP(
+      COUNTER, "rejected_connections_per_ip_total", "Refused by maxclients-per-ip"),
+  RATE_LIMITED_COMMANDS(
+      COUNTER, "rate_limited_commands_total", "Commands and requests over a rate limit"),
+  DELAYED_LOGINS(COUNTER, "delayed_logins_total", "Logins held up after failed ones"),
+  AUDIT_RECORDS_WRITTEN(COUNTER, "audit_records_written_total", "Lines of the audit log"),
+  AUDIT_RECORDS_SUPPRESSED(
+      COUNTER, "audit_records_suppressed_total", "Logins and denials that were only counted"),
+  AUDIT_RECORDS_LOST(COUNTER, "audit_records_lost_total", "Records that found the queue full"),
+  TOTAL_NET_INPUT_BYTES(COUNTER, "net_input_bytes_total", "Read from clients"),
+  TOTAL_NET_OUTPUT_BYTES(COUNTER, "net_output_bytes_total", "Written to clients"),
+  TOTAL_NET_REPL_INPUT_BYTES(COUNTER, "net_repl_input_bytes_total", "From the primary"),
+  TOTAL_NET_REPL_OUTPUT_BYTES(COUNTER, "net_repl_output_bytes_total", "To replicas"),
+  EXPIRED_SUBKEYS(COUNTER, "expired_subkeys_total", "Expired hash fields"),
+  EXPIRED_KEYS(COUNTER, "expired_keys_total", "Expired keys"),
+  EXPIRED_TIME_CAP_REACHED_COUNT(
+      COUNTER, "expired_time_cap_reached_total", "Expiry cycles cut short"),
+  EXPIRE_CYCLE_CPU_MILLISECONDS(COUNTER, "expire_cycle_cpu_time_ms_total", "In active expiry"),
+  EVICTED_KEYS(COUNTER, "evicted_keys_total", "Evicted keys"),
+  EVICTED_CLIENTS(COUNTER, "evicted_clients_total", "Clients closed for their memory"),
+  EVICTED_UNAUTHENTICATED_CLIENTS(
+      COUNTER, "evicted_unauthenticated_clients_total", "Closed before their login"),
+  EVICTED_SCRIPTS(COUNTER, "evicted_scripts_total", "Scripts dropped from the cache"),
+  TOTAL_EVICTION_EXCEEDED_TIME(COUNTER, "eviction_exceeded_time_ms_total", "Above maxmemory"),
+  KEYSPACE_HITS(COUNTER, "keyspace_hits_total", "Lookups that found a key"),
+  KEYSPACE_MISSES(COUNTER, "keyspace_misses_total", "Lookups that found none"),
+  USED_CPU_SYS(COUNTER, "cpu_sys_seconds_total", "CPU time in the kernel"),
+  USED_CPU_USER(COUNTER, "cpu_user_seconds_total", "CPU time in user mode"),
+  USED_CPU_SYS_CHILDREN(COUNTER, "cpu_sys_children_seconds_total", Metric.UNUSED),
+  USED_CPU_USER_CHILDREN(COUNTER, "cpu_user_children_seconds_total", Metric.UNUSED),
+  USED_CPU_SYS_MAIN_THREAD(COUNTER, "cpu_sys_main_thread_seconds_total", "Of the I/O threads"),
+  USED_CPU_USER_MAIN_THREAD(COUNTER, "cpu_user_main_thread_seconds_total", "Of the I/O threads"),
+  UNEXPECTED_ERROR_REPLIES(COUNTER, Metric.UNUSED),
+  TOTAL_ERROR_REPLIES(COUNTER, "Error replies"),
+  DUMP_PAYLOAD_SANITIZATIONS(COUNTER, Metric.UNUSED),
+  TOTAL_READS_PROCESSED(COUNTER, "Reads from sockets"),
+  TOTAL_WRITES_PROCESSED(COUNTER, "Writes to sockets"),
+  IO_THREADED_READS_PROCESSED(COUNTER, "Reads from sockets"),
+  IO_THREADED_WRITES_PROCESSED(COUNTER, "Writes to sockets"),
+  CLIENT_QUERY_BUFFER_LIMIT_DISCONNECTIONS(
+      COUNTER, "client_query_buffer_limit_disconnections_total", "Clients closed for their input"),
+  CLIENT_OUTPUT_BUFFER_LIMIT_DISCONNECTIONS(
+      COUNTER,
+      "client_output_buffer_limit_disconnections_total",
+      "Clients closed for their output"),
+  REPLY_BUFFER_SHRINKS(COUNTER, "reply_buffer_shrinks_total", Metric.UNUSED),
+  REPLY_BUFFER_EXPANDS(COUNTER, "reply_buffer_expands_total", Metric.UNUSED),
+
+  // Not fields of INFO:
+  UP(GAUGE, "1 while the server answers"),
+  START_TIME_SECONDS(GAUGE, "When the server started"),
+  INSTANCE_INFO(GAUGE, "The server, in labels"),
+  SLAVE_INFO(GAUGE, "This replica, in labels"),
+  MASTER_LINK_UP(GAUGE, "1 while the primary is connected"),
+  MASTER_LAST_IO_SECONDS_AGO(GAUGE, "Since the primary has sent something"),
+  MASTER_SYNC_IN_PROGRESS(GAUGE, "1 during a full sync"),
+  CONNECTED_SLAVE_OFFSET_BYTES(GAUGE, "The offset that a replica has acknowledged"),
+  CONNECTED_SLAVE_LAG_SECONDS(GAUGE, "Since a replica has acknowledged"),
+  DB_KEYS(GAUGE, "Keys of a database"),
+  DB_KEYS_EXPIRING(GAUGE, "Keys with an expiry"),
+  DB_AVG_TTL_SECONDS(GAUGE, "Their average time to live, sampled"),
+  STORES(GAUGE, "Named stores, including those without series"),
+  STORE_ESTIMATED_HIT_RATIO(GAUGE, "The share of reads that would hit with scale times the limit"),
+  STORE_INFO(GAUGE, "The settings of a store, in labels"),
+  COMMANDS_TOTAL(COUNTER, "Calls of a command"),
+  COMMANDS_DURATION_SECONDS_TOTAL(COUNTER, "Time in a command"),
+  COMMANDS_REJECTED_CALLS_TOTAL(COUNTER, "Calls refused before they ran"),
+  COMMANDS_FAILED_CALLS_TOTAL(COUNTER, "Calls that replied an error"),
+  GPU_READY(GAUGE, "1 if the GPU has passed its self-test and is used"),
+  GPU_FAILED(GAUGE, "1 if the GPU has been turned off after a failure"),
+  GPU_COLUMN_BYTES(GAUGE, "Memory of the GPU that holds columns"),
+  GPU_QUERIES(COUNTER, "gpu_queries_total", "Queries that have used the GPU"),
+  GPU_FALLBACKS_TOTAL(COUNTER, "Queries that fell back from the GPU to the CPU, by cause"),
+  ERRORS_TOTAL(COUNTER, "Error replies by code"),
+  LATENCY_PERCENTILES_USEC(SUMMARY, "Latency of a command"),
+  SLOWLOG_LENGTH(GAUGE, "Entries in the slow log"),
+  SLOWLOG_LAST_ID(GAUGE, "The ID of the newest one"),
+  LAST_SLOW_EXECUTION_DURATION_SECONDS(GAUGE, "Its duration"),
+  LATENCY_SPIKE_LAST(GAUGE, "When an event last took long"),
+  LATENCY_SPIKE_DURATION_SECONDS(GAUGE, "How long it took"),
+  CONFIG_MAXCLIENTS(GAUGE, "The directive maxclients"),
+  CONFIG_MAXMEMORY(GAUGE, "The directive maxmemory");
+
+  /** How all names for Prometheus begin. */
+  public static final String PREFIX = "redis_";
+
+  private static final String UNUSED = "Always 0; for dashboards made for Redis";
+
+  /** The metric types of Prometheus. */
+  public enum Type {
+    GAUGE,
+    COUNTER,
+    SUMMARY
+  }
+
+  public final Type type;
+  public final String field = name().toLowerCase(Locale.ROOT);
+  public final String prometheusName;
+  public final String help;
+
+  Metric(Type type, String help) {
+    this(type, "", help);
+  }
+
+  Metric(Type type, String exportedAs, String help) {
+    this.type = type;
+    this.help = help;
+    prometheusName = PREFIX + (exportedAs.isEmpty() ? field : exportedAs);
+  }
+}

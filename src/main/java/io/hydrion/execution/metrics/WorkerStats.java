@@ -1,0 +1,114 @@
+package io.hydrion.execution.metrics;
+
+import io.hydrion.execution.metrics.InstantaneousMetrics.Counter;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Counters of one thread, so that counting costs no more than an increment. Only that thread writes
+ * them, and they only grow; any thread may read them, possibly a moment late. {@link StatsSnapshot}
+ * sums up the threads and starts from zero when the statistics are reset.
+ */
+public final class WorkerStats {
+  public long commands;
+  public long keyspaceHits;
+  public long keyspaceMisses;
+  public long expiredKeys;
+  public long expiredFields;
+  public long lazyFreed;
+  public long dirty;
+  public long netInputBytes;
+  public long netOutputBytes;
+  public long reads;
+  public long writes;
+
+  /** The total time that clients' commands have run, including what they waited for locks. */
+  public long commandNanos;
+
+  /** How many cycles of an event loop there were, and how long all took without waiting. */
+  public long cycles;
+
+  public long cycleNanos;
+
+  /** The longest cycle, and the most commands in one; a reset of the statistics clears them. */
+  public long cycleNanosMax;
+
+  public long cycleCommandsMax;
+
+  /** The number of the thread among those that serve sockets, from 0; -1: it is none of them. */
+  public int ioThread = -1;
+
+  // What reads and writes were at the last reset.
+  long readsAtReset;
+  long writesAtReset;
+
+  public final long[] calls;
+  public final long[] nanos;
+  public final long[] rejected;
+  public final long[] failed;
+
+  /** Latency histograms by command, created when it is first called while latencies are tracked. */
+  final long[] @Nullable [] latencies;
+
+  WorkerStats(int commandCount) {
+    calls = new long[commandCount];
+    nanos = new long[commandCount];
+    rejected = new long[commandCount];
+    failed = new long[commandCount];
+    latencies = new long[commandCount][];
+  }
+
+  /** Counts a cycle of the event loop that ran this many commands. */
+  public void cycled(long elapsedNs, long ran) {
+    cycles++;
+    cycleNanos += elapsedNs;
+    cycleNanosMax = Math.max(cycleNanosMax, elapsedNs);
+    cycleCommandsMax = Math.max(cycleCommandsMax, ran);
+  }
+
+  /** Adds the counts from which rates are computed. */
+  void addTo(long[] metrics) {
+    metrics[Counter.COMMANDS.ordinal()] += commands;
+    metrics[Counter.INPUT_BYTES.ordinal()] += netInputBytes;
+    metrics[Counter.OUTPUT_BYTES.ordinal()] += netOutputBytes;
+    metrics[Counter.CYCLES.ordinal()] += cycles;
+    metrics[Counter.CYCLE_NANOS.ordinal()] += cycleNanos;
+  }
+
+  /** Adds the histograms of all commands to one. */
+  void addLatenciesTo(long[] counts) {
+    for (long[] buckets : latencies) {
+      if (buckets != null) {
+        Arrays.setAll(counts, i -> counts[i] + buckets[i]);
+      }
+    }
+  }
+
+  /** Begins those figures anew of which {@link StatsSnapshot} cannot take the difference. */
+  void reset() {
+    cycleNanosMax = 0;
+    cycleCommandsMax = 0;
+    readsAtReset = reads;
+    writesAtReset = writes;
+  }
+
+  /** Counts the end of a call that was counted when its client blocked. */
+  public void served(int command, long elapsedNs, boolean track) {
+    called(command, elapsedNs, 1, track);
+    calls[command]--;
+  }
+
+  /** Counts {@code times} calls of a command, with their total time. */
+  public void called(int command, long elapsedNs, int times, boolean track) {
+    calls[command] += times;
+    nanos[command] += elapsedNs;
+    if (track) {
+      long[] buckets = latencies[command];
+      if (buckets == null) {
+        buckets = new long[LatencyHistogram.BUCKETS];
+        latencies[command] = buckets;
+      }
+      buckets[LatencyHistogram.bucket(elapsedNs / times)] += times;
+    }
+  }
+}

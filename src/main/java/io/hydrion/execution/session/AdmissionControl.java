@@ -1,0 +1,233 @@
+package io.hydrion.execution.session;
+
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.IP_ALLOW;
+import static io.hydrion.config.Directives.IP_DENY;
+import static io.hydrion.config.Directives.IP_EXEMPT;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MAXCLIENTS_PER_IP;
+import static io.hydrion.config.Directives.PROTECTED_MODE;
+
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.Cidr;
+import io.hydrion.security.acl.Users;
+import io.hydrion.security.audit.Actor;
+import io.hydrion.security.audit.AuditLog;
+import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Decides which connections become clients, whatever their protocol. Thread-safe. */
+public final class AdmissionControl {
+  /** The error for an address that ip-allow or ip-deny keeps out. */
+  public static final String DENIED_ADDRESS =
+      "DENIED connections from this address are not allowed";
+
+  /** The error for an address that has reached maxclients-per-ip. */
+  public static final String TOO_MANY_PER_IP = "ERR max number of clients per IP address reached";
+
+  /** The error for a client beyond maxclients. */
+  public static final String TOO_MANY = "ERR max number of clients reached";
+
+  /**
+   * What another node sends before its first command, to get one of the places beyond maxclients.
+   * It is an empty line, which servers ignore otherwise.
+   */
+  public static final String NODE_GREETING = "\n";
+
+  /** The same for a replica, which also gets the places that nodes do not. */
+  public static final String REPLICA_GREETING = "\r\n";
+
+  private static final int NODE_PLACES = 32;
+  private static final int RESERVED_PLACES = 64;
+
+  private static final String PROTECTED =
+      "DENIED Hydrion is running in protected mode because protected mode is enabled and no"
+          + " password is set for the default user. In this mode connections are only accepted from"
+          + " the loopback interface. To connect from other hosts, set a password (requirepass),"
+          + " or, on a network that can be trusted, disable protected mode: CONFIG SET"
+          + " protected-mode no from this host, or protected-mode no in the configuration file.";
+
+  private final Settings settings;
+  private final Users users;
+  private final Sessions sessions;
+  private final AuditLog audit;
+  private final PendingLogins logins;
+
+  /** The connections beyond maxclients that have yet to show who they are. */
+  private final Set<Session> provisional = ConcurrentHashMap.newKeySet();
+
+  public AdmissionControl(
+      Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
+    this.logins = logins;
+
+    this.settings = settings;
+    this.users = users;
+    this.sessions = sessions;
+    this.audit = audit;
+  }
+
+  /**
+   * Admits a connection unless its address is refused or there are too many. It takes the place of
+   * one that has not logged in, if need be.
+   *
+   * @param address the client's, as CLIENT LIST shows it
+   * @param begin adds the session, so that the next connection is counted after this one
+   * @return null, or the error for a refused client
+   */
+  public @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
+    return admit(address, isLoopback, begin, null);
+  }
+
+  /**
+   * As above, on a port that nodes and replicas use too.
+   *
+   * @param beginProvisionally adds a session beyond maxclients, which runs no command before {@link
+   *     #confirm}; null: it is refused
+   */
+  public synchronized @Nullable String admit(
+      String address,
+      boolean isLoopback,
+      Runnable begin,
+      @Nullable Supplier<Session> beginProvisionally) {
+    boolean isLimited = settings.get(MAXCLIENTS_PER_IP) > 0;
+    if (!isLimited) {
+      sessions.forgetNetworks();
+    }
+    InetAddress ip = isLimited ? Addresses.ip(address) : null;
+    boolean isForbidden = !isLoopback && isProtected();
+    if (filter(address) instanceof String denial) {
+      return denial;
+    } else if (!isForbidden && ip != null && hasTooMany(ip)) {
+      sessions.countOverLimitPerIp();
+      return refuse(address, "maxclients-per-ip", TOO_MANY_PER_IP);
+    } else if (excess() >= 0 && (isForbidden || !logins.closeOldest(provisional))) {
+      if (isForbidden
+          || beginProvisionally == null
+          || excess() + provisional.size() >= RESERVED_PLACES) {
+        return refuse(address, "maxclients", TOO_MANY);
+      }
+      provisional.add(beginProvisionally.get());
+      return null;
+    } else if (isForbidden) {
+      return refuse(address, "protected-mode", PROTECTED);
+    }
+    begin.run();
+    return null;
+  }
+
+  private long excess() {
+    return (long) sessions.size() - provisional.size() - settings.get(MAXCLIENTS);
+  }
+
+  /**
+   * Decides on a provisional session.
+   *
+   * @param firstByte of its input; negative if none has come in time
+   * @return whether it stays; otherwise it gets {@link #TOO_MANY}, and {@link #forget} follows
+   */
+  public synchronized boolean confirm(Session session, int firstByte) {
+    boolean stays =
+        firstByte == REPLICA_GREETING.charAt(0)
+            || excess() < (firstByte == NODE_GREETING.charAt(0) ? NODE_PLACES : 0);
+    if (stays) {
+      provisional.remove(session);
+    } else {
+      sessions.countRejectedLate();
+      audit.denied(session.actor(), "maxclients", null);
+    }
+    return stays;
+  }
+
+  /** Whether reserved places are in use. */
+  public boolean isOverLimit() {
+    return excess() > 0;
+  }
+
+  /** Called when a provisional session has ended. */
+  public void forget(Session session) {
+    provisional.remove(session);
+  }
+
+  /** Applies ip-allow and ip-deny to a new connection; returns null, or the error for it. */
+  public @Nullable String filter(String address) {
+    boolean isFiltered = !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty();
+    if (!isFiltered || !isDenied(Addresses.ip(address))) {
+      return null;
+    }
+    sessions.countDenied();
+    return refuse(address, "ip-filter", DENIED_ADDRESS);
+  }
+
+  private String refuse(String address, String reason, String error) {
+    sessions.countRejected();
+    audit.denied(new Actor(0, address, Addresses.ip(address), null, null), reason, null);
+    return error;
+  }
+
+  private boolean isDenied(@Nullable InetAddress ip) {
+    List<Cidr> allowed = settings.get(IP_ALLOW);
+    return ip != null
+        && (Cidr.anyContains(settings.get(IP_DENY), ip)
+            || (!allowed.isEmpty() && !Cidr.anyContains(allowed, ip)));
+  }
+
+  private boolean hasTooMany(InetAddress ip) {
+    int most = settings.get(MAXCLIENTS_PER_IP);
+    return most > 0
+        && sessions.hasClients(ip, most)
+        && !Cidr.anyContains(settings.get(IP_EXEMPT), ip);
+  }
+
+  /**
+   * Closes the clients whose addresses are no longer allowed.
+   *
+   * @param author has changed the lists; it stays, so that it can undo a mistake
+   * @param close closes a client
+   */
+  public void closeDenied(Session author, Consumer<Session> close) {
+    List<Session> clients;
+    synchronized (this) { // has all that were admitted by the old lists
+      clients = List.copyOf(sessions.all());
+    }
+    for (Session client : clients) {
+      if (client != author && !client.isPrimary() && isDenied(client.ip())) {
+        sessions.countDenied();
+        audit.denied(client.actor(), "ip-filter", null);
+        close.accept(client);
+      }
+    }
+  }
+
+  /** Makes the default user a new client's, unless that has to log in. */
+  public void begin(Session session) {
+    if (users.needLogin()) {
+      session.logout(users.defaultUser());
+      logins.begin(session, true);
+    } else {
+      session.login(users.defaultUser());
+    }
+  }
+
+  /**
+   * What another node must prove to know; null: it is refused. A node can read and change all data,
+   * so without {@code cluster-secret} it needs whatever a client needs for that.
+   */
+  public @Nullable String nodeSecret(boolean isLocal) {
+    String secret = settings.get(CLUSTER_SECRET);
+    if (!secret.isEmpty()) {
+      return secret;
+    }
+    return isLocal || !isProtected() ? users.fullAccessPassword() : null;
+  }
+
+  /** Whether only clients of this machine are admitted, because no password is set. */
+  public boolean isProtected() {
+    return settings.get(PROTECTED_MODE) && users.isDefaultOpen();
+  }
+}

@@ -1,0 +1,98 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Slots;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which clients are blocked on which keys, first come, first served. Thread-safe; the waiters of a
+ * key are guarded by the lock of the key's shard.
+ */
+public final class BlockedClients {
+  private final Keyspace keyspace;
+  private final List<Map<DatabaseKey, Deque<BlockedClient>>> byShard = new ArrayList<>();
+  private final AtomicInteger count = new AtomicInteger();
+  private final NavigableSet<BlockedClient> timed =
+      new ConcurrentSkipListSet<>(
+          Comparator.comparingLong((BlockedClient waiter) -> waiter.deadlineMillis)
+              .thenComparingLong(waiter -> waiter.order));
+
+  public BlockedClients(Keyspace keyspace) {
+    this.keyspace = keyspace;
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      byShard.add(new HashMap<>());
+    }
+  }
+
+  /** How many clients are blocked, on keys or on time. */
+  public int size() {
+    return count.get();
+  }
+
+  /** The waiters with a timeout, earliest first. */
+  public NavigableSet<BlockedClient> timed() {
+    return timed;
+  }
+
+  /** Adds a waiter to the queues of its keys, whose locks are held. */
+  public void add(BlockedClient waiter) {
+    for (DatabaseKey key : waiter.keys) {
+      map(key).computeIfAbsent(key, k -> new ArrayDeque<>(2)).addLast(waiter);
+    }
+    count.incrementAndGet();
+    if (waiter.deadlineMillis != Long.MAX_VALUE) {
+      timed.add(waiter);
+    }
+  }
+
+  /** Removes a waiter from the queues of its keys, whose locks are held. */
+  public void remove(BlockedClient waiter) {
+    count.decrementAndGet();
+    timed.remove(waiter);
+    for (DatabaseKey key : waiter.keys) {
+      Deque<BlockedClient> waiters = map(key).get(key);
+      if (waiters != null && waiters.remove(waiter) && waiters.isEmpty()) {
+        map(key).remove(key);
+      }
+    }
+  }
+
+  private Map<DatabaseKey, Deque<BlockedClient>> map(DatabaseKey key) {
+    byte[] bytes = key.key().bytes();
+    return byShard.get(keyspace.shardIndexOfSlot(Slots.of(bytes, 0, bytes.length)));
+  }
+
+  /** A copy of a key's queue; the lock of its shard is held. */
+  public List<BlockedClient> of(DatabaseKey key) {
+    Deque<BlockedClient> waiters = map(key).get(key);
+    return waiters == null ? List.of() : List.copyOf(waiters);
+  }
+
+  /** The key that an entry points at if a client is blocked on it, else null; its lock is held. */
+  public @Nullable DatabaseKey awaited(int database, Entry entry) {
+    Map<DatabaseKey, Deque<BlockedClient>> map =
+        byShard.get(keyspace.shardIndexOfSlot(entry.slot()));
+    if (map.isEmpty()) {
+      return null;
+    }
+    DatabaseKey key = new DatabaseKey(database, new ByteKey(entry.copyKey()));
+    return map.containsKey(key) ? key : null;
+  }
+
+  /** The keys of a shard and database on which clients are blocked; the shard's lock is held. */
+  public List<DatabaseKey> awaited(int shard, int database) {
+    return byShard.get(shard).keySet().stream().filter(key -> key.database() == database).toList();
+  }
+}

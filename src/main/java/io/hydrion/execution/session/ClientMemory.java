@@ -1,0 +1,412 @@
+package io.hydrion.execution.session;
+
+import static io.hydrion.config.Directives.AUTH_TIMEOUT;
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.config.Settings;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.WorkMemory;
+import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * The memory that clients hold: unparsed input, queued transactions, watched keys, subscriptions,
+ * unsent replies. When it exceeds the limit, the clients that hold most are closed. Thread-safe.
+ */
+public final class ClientMemory {
+  /*
+   * With Redis's default of no limit, a client that sends commands but never reads replies would
+   * fill the heap. Pausing its input until it reads is no solution: a client that writes a long
+   * pipeline before it reads would wait forever. So the largest client is closed, as Redis does for
+   * maxmemory-clients, except with CLIENT NO-EVICT; a second, hard limit, work-memory, applies to all.
+   *
+   * Connections report what they hold when it changes. Sent replies are not reported, so the sum
+   * may be too high, and it is recomputed before a client is closed.
+   */
+  private static final Logger LOG = LogManager.getLogger(ClientMemory.class);
+
+  /** What an idle client takes on the heap: its connection and its session. */
+  private static final int CLIENT_BYTES = 2048;
+
+  /** What {@link Session#heldBytes} says of a client that counts no more. */
+  private static final long GONE = -1;
+
+  private static final int NAMES_PER_CHECK = 512;
+
+  private static final int LOGGED_NAME_MAX = 128;
+
+  /** While memory is short, a client that holds some is closed after so long without progress. */
+  public static final long STALL_MILLIS = 5000;
+
+  private record Holder(Session session, long bytes) {}
+
+  /** A longer time between two checks was the server's delay, and counts as this much. */
+  private static final long GAP_MILLIS_MAX = 500;
+
+  /**
+   * What a client had received, and had left to read, when it last made progress.
+   *
+   * @param stalledMillis for how long since then its thread has been free to serve it
+   * @param ping has been sent to that thread
+   */
+  private record Progress(
+      long receivedBytes, long unsentBytes, long stalledMillis, Future<?> ping) {}
+
+  private final Clock clock;
+  private final Settings settings;
+  private final Sessions sessions;
+  private final MemoryBudget budget;
+  private final WorkMemory work;
+  private final PendingLogins logins;
+
+  /** Of the clients that have held memory since it has become short; guarded by this. */
+  private Map<Session, Progress> progress = Map.of();
+
+  private long checkedMillis;
+
+  /** Stand for connections that hold memory besides that of their clients. */
+  private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
+
+  private final AtomicLong total = new AtomicLong();
+
+  /** The part of the total that clients of the HTTP port hold. */
+  private final AtomicLong http = new AtomicLong();
+
+  private volatile long evictedAtMillis = Long.MIN_VALUE;
+  private final AtomicLong evicted = new AtomicLong();
+
+  /**
+   * Set when all clients that may be closed have been, and the rest are exempt: there is no use in
+   * checking them again until they hold more than this, or until the next {@link #updateAll}.
+   */
+  private volatile long exhaustedUpTo;
+
+  public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
+    logins = new PendingLogins(clock);
+    work = budget.work();
+    this.clock = clock;
+    this.budget = budget;
+    this.settings = settings;
+    this.sessions = sessions;
+    budget.register(
+        Part.CLIENTS, () -> total.get() - http.get() + (long) CLIENT_BYTES * sessions.size());
+    budget.register(Part.HTTP, http::get);
+    budget.register(Part.UNAUTHENTICATED, logins::bytes);
+  }
+
+  /** The connections that have not logged in, whose memory is counted apart. */
+  public PendingLogins logins() {
+    return logins;
+  }
+
+  /** Counts a session that is not among the {@link Sessions}, until {@link #forget}. */
+  public void track(Session session) {
+    tracked.add(session);
+  }
+
+  private Stream<Session> holders() {
+    return Stream.concat(sessions.all().stream(), tracked.stream());
+  }
+
+  /** How many bytes all clients hold, as last reported. */
+  public long total() {
+    return total.get();
+  }
+
+  /** How many clients have been closed for holding too much, since the start. */
+  public long evictedClients() {
+    return evicted.get();
+  }
+
+  /** Counts one more of those. */
+  public void countEvicted() {
+    evicted.incrementAndGet();
+    evictedAtMillis = clock.monotonicMillis();
+  }
+
+  /** When the last client was closed for its memory, by the monotonic clock. */
+  public long evictedAtMillis() {
+    return evictedAtMillis;
+  }
+
+  public void resetCount() {
+    evicted.set(0);
+    logins.resetCount();
+  }
+
+  /** Updates what a client holds; closes clients if the sum is now too high. */
+  public void update(Session session) {
+    long before = total.get();
+    count(session);
+    if (session.pendingLogin() != null) {
+      return;
+    }
+    long now = total.get();
+    boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
+    if (excess(0) > 0 || (mayHelp && now > wantedLimit())) {
+      closeLargest();
+    } else if (before - now >= WorkMemory.LARGE_BYTES) {
+      work.admitWaiting();
+    }
+  }
+
+  /**
+   * How much clients have to give up. Besides the requests that have been admitted, they may keep a
+   * third of work-memory, whoever has the rest.
+   *
+   * @param retainedBytes what deleted values take that their replies refer to
+   */
+  private long excess(long retainedBytes) {
+    long beyondShare = total.get() + retainedBytes - work.limit() / 3;
+    return beyondShare <= 0
+        ? 0
+        : Math.min(beyondShare - Math.min(work.admittedBytes(), work.limit() / 2), work.excess());
+  }
+
+  /** What a client's replies refer to in the store. */
+  private static long referencedBytes(Session session) {
+    return Math.max(0, session.output().pendingBytes() - session.output().chargedBytes());
+  }
+
+  /**
+   * Closes the clients that make no progress while others lack their memory, and the largest if
+   * there is too little. To be called ten times a second.
+   */
+  public synchronized void closeIfShort() {
+    Map<Session, Progress> next = new HashMap<>();
+    long now = clock.monotonicMillis();
+    long passed = Math.min(now - checkedMillis, GAP_MILLIS_MAX);
+    checkedMillis = now;
+    if (work.isShort()) {
+      holders().forEach(session -> closeIfStalled(session, passed, next));
+    }
+    progress = next;
+    if (excess(budget.bytes(Part.RETAINED)) > 0) {
+      closeLargest();
+    }
+  }
+
+  private void closeIfStalled(Session session, long passedMillis, Map<Session, Progress> next) {
+    count(session);
+    long unsent = session.output().pendingBytes();
+    boolean isToSend = session.buffers().awaitsInput && session.halt() == Session.Halt.NONE;
+    if (session.peer() != Session.Peer.CLIENT || !(isToSend || unsent >= WorkMemory.LARGE_BYTES)) {
+      return;
+    }
+    long received = session.buffers().receivedBytes;
+    Progress last = progress.get(session);
+    if (last != null && !last.ping.isDone()) {
+      next.put(
+          session, last); // its thread waits, as for a slow disk, which is not the client's fault
+    } else if (last == null
+        || received - last.receivedBytes + Math.abs(unsent - last.unsentBytes)
+            >= WorkMemory.LARGE_BYTES) {
+      next.put(session, new Progress(received, unsent, 0, session.output().ping()));
+    } else if (last.stalledMillis + passedMillis >= STALL_MILLIS) {
+      evict(session);
+    } else {
+      next.put(
+          session,
+          new Progress(
+              last.receivedBytes,
+              last.unsentBytes,
+              last.stalledMillis + passedMillis,
+              session.output().ping()));
+    }
+  }
+
+  /**
+   * Whether a client may watch or subscribe to one more name. If not, it has been closed. For the
+   * thread that runs its command.
+   */
+  public boolean mayKeepName(Session session) {
+    if (++session.namesAsked % NAMES_PER_CHECK == 0) {
+      update(session);
+    }
+    return !session.isCutOff();
+  }
+
+  /** Recomputes what all clients hold, and closes those that have not logged in in time. */
+  public void updateAll() {
+
+    int seconds = settings.get(AUTH_TIMEOUT);
+    if (seconds > 0) {
+      logins.closeOverdue(seconds * 1000L);
+    }
+    holders().forEach(this::count);
+    if (total.get() > wantedLimit()) {
+      closeLargest();
+    }
+  }
+
+  /** Begins or ends a client's restore of a backup, during which its limits are a little higher. */
+  public void setRestoring(Session session, boolean value) {
+    if (session.isRestoring == value) {
+      return;
+    }
+    session.isRestoring = value;
+    session.limitBulkLength(settings.get(PROTO_MAX_BULK_LEN));
+    budget.setRestoring(session.id(), value);
+  }
+
+  /** Stops counting a client whose connection has ended. */
+  public void forget(Session session) {
+    setRestoring(session, false);
+    stopCounting(session);
+  }
+
+  private void stopCounting(Session session) {
+    tracked.remove(session);
+    session.endPendingLogin();
+    add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
+  }
+
+  private void count(Session session) {
+    long bytes =
+        session.buffers().queryCapacity
+            + session.buffers().tlsBytes
+            + session.decoder().memory()
+            + session.queuedBytes()
+            + session.namesBytes()
+            + session.cluster().heldBytes()
+            + session.output().chargedBytes();
+    PendingLogins.Login login = session.pendingLogin();
+    if (login != null) {
+      login.hold(bytes);
+      return;
+    }
+    if (session.heldBytes.get() == GONE) {
+      return;
+    }
+
+    long old = session.heldBytes.get();
+    while (old != bytes && old != GONE) {
+      if (session.heldBytes.compareAndSet(old, bytes)) {
+        add(session, bytes - old);
+        return;
+      }
+      old = session.heldBytes.get();
+    }
+  }
+
+  private void add(Session session, long bytes) {
+    total.addAndGet(bytes);
+    if (session.isHttp) {
+      http.addAndGet(bytes);
+    }
+  }
+
+  /** The value of maxmemory-clients: bytes, or a percentage of maxmemory as a negative number. */
+  private long wantedLimit() {
+    long wanted = settings.get(MAXMEMORY_CLIENTS);
+    if (wanted < 0) {
+      long maxmemory = settings.get(MAXMEMORY);
+      wanted = (long) (maxmemory * (-wanted / 100.0));
+    }
+    return wanted == 0 ? Long.MAX_VALUE : wanted;
+  }
+
+  private synchronized void closeLargest() {
+    holders().forEach(this::count);
+    long wanted = wantedLimit();
+    // Redis's limit does not know of users.
+    evict(
+        total.get() - wanted,
+        each -> each.isNoEvict() || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
+        each -> "");
+    // A reply keeps a deleted value alive. So do the log, snapshots and the backlog, within their
+    // own limits.
+    long retained =
+        Math.min(
+            budget.bytes(Part.RETAINED), holders().mapToLong(ClientMemory::referencedBytes).sum());
+    // A request that has been admitted, and is arriving, is not at fault.
+    evict(
+        excess(retained),
+        each ->
+            each.heldBytes.get()
+                - (each.buffers().awaitsInput ? each.buffers().queryCapacity : 0)
+                + (retained > 0 ? referencedBytes(each) : 0),
+        Session::user);
+    evict(excess(0), each -> each.heldBytes.get(), Session::user);
+    long left = total.get();
+    exhaustedUpTo = left > wanted ? left + left / 16 : 0;
+  }
+
+  /**
+   * Closes the largest clients of the group that holds most, until this many bytes are free: a
+   * user's many small connections give way before another's large one.
+   */
+  private void evict(long bytes, ToLongFunction<Session> size, Function<Session, String> groupOf) {
+    if (bytes <= 0) {
+      return;
+    }
+    Map<String, Deque<Holder>> groups = new HashMap<>();
+    Map<String, Long> sums = new HashMap<>();
+    holders()
+        .filter(session -> session.heldBytes.get() != GONE && session.pendingLogin() == null)
+        .map(session -> new Holder(session, size.applyAsLong(session)))
+        .filter(holder -> holder.bytes > 0)
+        .sorted(Comparator.comparingLong(Holder::bytes).reversed())
+        .forEach(
+            holder -> {
+              String group = groupOf.apply(holder.session);
+              groups.computeIfAbsent(group, any -> new ArrayDeque<>()).add(holder);
+              sums.merge(group, holder.bytes, Long::sum);
+            });
+    for (long left = bytes; left > 0 && !sums.isEmpty(); ) {
+      String group = Collections.max(sums.entrySet(), Map.Entry.comparingByValue()).getKey();
+      Holder largest = requireNonNull(groups.get(group)).poll();
+      if (largest == null) {
+        sums.remove(group);
+      } else {
+        sums.merge(group, -largest.bytes, Long::sum);
+        left -= largest.bytes;
+        evict(largest);
+      }
+    }
+  }
+
+  /** Closes a client for the memory that it holds. */
+  public synchronized void evict(Session session) {
+    if (!session.isCutOff()) {
+      evict(new Holder(session, session.heldBytes.get()));
+    }
+  }
+
+  private void evict(Holder holder) {
+    Session session = holder.session;
+    LOG.warn(
+        "Evicting client: id={} addr={} name={} tot-mem={}",
+        session.id(),
+        session.address(),
+        Printable.line(
+            session
+                .labels()
+                .name()
+                .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
+        holder.bytes);
+    session.cutOff();
+    stopCounting(session);
+    countEvicted();
+    session.output().close(false);
+  }
+}

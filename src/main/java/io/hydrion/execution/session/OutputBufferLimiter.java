@@ -1,0 +1,87 @@
+package io.hydrion.execution.session;
+
+import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.OutputBufferLimits;
+import io.hydrion.util.time.Clock;
+import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Cuts a client off that does not read its output, by the limits of its class. Belongs to the
+ * thread that writes to the client.
+ */
+public final class OutputBufferLimiter {
+  private static final Logger LOG = LogManager.getLogger(OutputBufferLimiter.class);
+
+  /** This many bytes of replies count towards no limit: Redis has a separate buffer for them. */
+  private static final int UNLIMITED_MAX = 16 * 1024;
+
+  /** How many bytes of replies may wait for a client that has not authenticated yet. */
+  private static final int UNAUTHENTICATED_MAX = 17 * 1024;
+
+  private final Session session;
+  private final Sessions sessions;
+  private final Settings settings;
+  private final Clock clock;
+  private long softLimitSinceMillis;
+
+  public OutputBufferLimiter(Session session, Sessions sessions, Settings settings, Clock clock) {
+    this.session = session;
+    this.sessions = sessions;
+    this.settings = settings;
+    this.clock = clock;
+  }
+
+  /**
+   * Cuts the client off when more output waits for it than its class may have.
+   *
+   * @return whether that has happened now, so that the connection must be closed
+   */
+  public boolean cutsOff(long waitingBytes) {
+    session.buffers().outputBytesMax = Math.max(session.buffers().outputBytesMax, waitingBytes);
+    if (!isBeyond(waitingBytes) || session.isCutOff()) {
+      return false;
+    }
+    LOG.log(
+        session.isAuthenticated() ? Level.WARN : Level.DEBUG, // strangers must not fill the log
+        "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.",
+        session.address());
+    sessions.countClosedForOutput();
+    session.cutOff();
+    return true;
+  }
+
+  private boolean isBeyond(long bytes) {
+    OutputBufferLimits.Limit limit = limit();
+    boolean beyond = reaches(bytes, limit.hardBytes());
+    beyond |= bytes > UNAUTHENTICATED_MAX && !session.isAuthenticated();
+    if (reaches(bytes, limit.softBytes())) {
+      long now = clock.millis();
+      if (softLimitSinceMillis == 0) {
+        softLimitSinceMillis = now;
+      }
+      beyond |= (now - softLimitSinceMillis) / 1000 > limit.softSeconds();
+    } else {
+      softLimitSinceMillis = 0;
+    }
+    return beyond;
+  }
+
+  /** The limits of the client's class. */
+  public OutputBufferLimits.Limit limit() {
+    OutputBufferLimits limits = settings.get(CLIENT_OUTPUT_BUFFER_LIMIT);
+    if (session.peer() == Session.Peer.REPLICA) {
+      return limits.replica();
+    }
+    return session.subscriptions().isSubscribed() || session.isMonitor()
+        ? limits.pubsub()
+        : limits.normal();
+  }
+
+  private static boolean reaches(long bytes, long limit) {
+    return limit != 0 && Long.compareUnsigned(Math.max(0, bytes - UNLIMITED_MAX), limit) >= 0;
+  }
+}

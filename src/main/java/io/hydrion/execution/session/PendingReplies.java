@@ -1,0 +1,129 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.protocol.Replies;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which of some replies tell of changes that replicas have not confirmed yet. They have to wait for
+ * that, and become errors if it takes too long. Belongs to one thread at a time.
+ */
+public final class PendingReplies {
+  /** What a client gets instead of a reply that has waited for too long. */
+  public static final String ERROR =
+      "UNCONFIRMED Replicas have not confirmed the latest changes in time. The changes have been"
+          + " made, but may be lost if this server fails.";
+
+  private static final byte[] ERROR_REPLY = Bytes.of("-" + ERROR + "\r\n");
+
+  /** For each range of replies: where it begins, and where it ends. */
+  private int[] ranges = new int[4];
+
+  private int length;
+  private long offset;
+  private boolean hasChanges;
+  private boolean isInSync;
+  private boolean isTorn;
+
+  /**
+   * Adds the next reply.
+   *
+   * @param from where it begins among the replies; negative: its beginning has been sent already
+   * @param upTo how much of the replication stream it tells of, in bytes
+   * @param isChange whether its command has changed something, not only read
+   * @param needsAll whether all replicas in sync have to confirm it
+   */
+  public void add(int from, int to, long upTo, boolean isChange, boolean needsAll) {
+    isTorn |= from < 0;
+    offset = Math.max(offset, upTo);
+    hasChanges |= isChange;
+    isInSync |= needsAll;
+    if (length > 0 && ranges[length - 1] == from) {
+      ranges[length - 1] = to;
+      return;
+    }
+    if (length == ranges.length) {
+      ranges = Arrays.copyOf(ranges, 2 * length);
+    }
+    ranges[length++] = Math.max(0, from);
+    ranges[length++] = to;
+  }
+
+  /** Adds other replies, which follow after so many bytes. */
+  public void add(PendingReplies next, int after) {
+    for (int i = 0; i < next.length; i += 2) {
+      add(
+          after + next.ranges[i],
+          after + next.ranges[i + 1],
+          next.offset,
+          next.hasChanges,
+          next.isInSync);
+    }
+    isTorn |= next.isTorn;
+  }
+
+  /**
+   * Joins what replies wait for with what the next ones do, which follow after so many bytes; null:
+   * nothing.
+   */
+  public static @Nullable PendingReplies join(
+      @Nullable PendingReplies first, @Nullable PendingReplies next, int after) {
+    if (next == null) {
+      return first;
+    }
+    PendingReplies all = first == null ? new PendingReplies() : first;
+    all.add(next, after);
+    return all;
+  }
+
+  /** Waits for what others wait for, too. */
+  public void include(PendingReplies others) {
+    offset = Math.max(offset, others.offset);
+    hasChanges |= others.hasChanges;
+    isInSync |= others.isInSync;
+  }
+
+  /** How much of the replication stream replicas must have, in bytes. */
+  public long offset() {
+    return offset;
+  }
+
+  /** Whether any of the commands has changed something. */
+  public boolean hasChanges() {
+    return hasChanges;
+  }
+
+  /** Whether all replicas in sync have to confirm it. */
+  public boolean isInSync() {
+    return isInSync;
+  }
+
+  /** Whether part of a reply has been sent: it can no longer become an error. */
+  public boolean isTorn() {
+    return isTorn;
+  }
+
+  /** Returns the replies with an error in place of each that has waited in vain. */
+  public byte[] refuse(byte[] replies) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    int at = 0;
+    for (int i = 0; i < length; i += 2) {
+      out.write(replies, at, ranges[i] - at);
+      at = ranges[i];
+      while (at < ranges[i + 1]) {
+        int end = Replies.end(replies, at, ranges[i + 1]);
+        assert end > 0 : "a reply is not whole";
+        if (replies[at] == '>') { // a message that has come in between
+          out.write(replies, at, end - at);
+        } else {
+          out.writeBytes(ERROR_REPLY);
+        }
+        at = end;
+      }
+    }
+    out.write(replies, at, replies.length - at);
+    return out.toByteArray();
+  }
+}

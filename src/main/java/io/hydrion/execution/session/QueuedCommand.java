@@ -1,0 +1,17 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.protocol.spec.CommandSpec;
+
+/**
+ * A command with its own copy of the arguments, to be run later.
+ *
+ * @param flags the bits of {@link io.hydrion.protocol.spec.CommandFlags} that hold for this call
+ */
+public record QueuedCommand(
+    CommandSpec command, int flags, byte[] bytes, int[] offsets, int[] lengths) {
+  /** Its size in bytes. */
+  public long memory() {
+    int last = offsets.length - 1; // the array may be a longer one from the pool
+    return 64L + offsets[last] + lengths[last] + offsets.length * 8L;
+  }
+}

@@ -1,0 +1,90 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.protocol.spec.CommandFlags;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** The commands that a client has queued since MULTI. */
+public final class Transaction {
+  private final List<QueuedCommand> commands = new ArrayList<>();
+  private boolean failed;
+  private int flags;
+
+  /** The permissions that at least one queued command lacks. */
+  private int lacking;
+
+  private volatile long memory;
+  private volatile int size;
+  private final int firstDatabase;
+  private int database;
+
+  /** By database, the bytes of the writes that need memory in others than the first. */
+  private final Map<Integer, Long> bytesElsewhere = new TreeMap<>();
+
+  /** Begins a transaction of a client that has selected a database. */
+  public Transaction(int selected) {
+    firstDatabase = selected;
+    database = selected;
+  }
+
+  /** The database in which the next queued command will run. */
+  public int database() {
+    return database;
+  }
+
+  /** Notes that a SELECT has been queued. */
+  public void select(int number) {
+    database = number;
+  }
+
+  public Map<Integer, Long> bytesElsewhere() {
+    return bytesElsewhere;
+  }
+
+  // only the session's own thread writes it
+  public void add(QueuedCommand command) {
+    commands.add(command);
+    flags |= command.flags();
+    lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
+    memory += command.memory();
+    size = commands.size();
+    if (database != firstDatabase && (command.flags() & CommandFlags.DENYOOM) != 0) {
+      bytesElsewhere.merge(database, command.memory(), Long::sum);
+    }
+  }
+
+  public List<QueuedCommand> commands() {
+    return commands;
+  }
+
+  public int size() {
+    return size;
+  }
+
+  /** The size of the queued commands in bytes. */
+  public long memory() {
+    return memory;
+  }
+
+  /**
+   * Marks the transaction as failed, because a command was refused when queued: EXEC will discard
+   * it.
+   */
+  public void fail() {
+    failed = true;
+  }
+
+  public boolean hasFailed() {
+    return failed;
+  }
+
+  /**
+   * The {@link CommandFlags} of the EXEC that runs this transaction: it does what any queued
+   * command does, and may run on stale or loading data only if all of them may.
+   */
+  public int flagsOfExec(int own) {
+    return (own | flags) & ~lacking;
+  }
+}

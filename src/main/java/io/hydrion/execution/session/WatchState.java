@@ -1,0 +1,34 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The keys that a client watches. Part of a {@link Session}. */
+public final class WatchState {
+  final List<Watch> watches = new ArrayList<>();
+
+  volatile int watchedCount;
+
+  /** A watched key has changed: EXEC will fail. Set by the thread that changed the key. */
+  private volatile boolean dirty;
+
+  /** Whether all keys that the client watches on this server are in a slot. */
+  public boolean watchesOnly(int slot) {
+    return watches.stream()
+        .map(watch -> watch.key.key().bytes())
+        .allMatch(key -> Slots.of(key, 0, key.length) == slot);
+  }
+
+  public boolean isDirty() {
+    return dirty;
+  }
+
+  public void setDirty(boolean value) {
+    dirty = value;
+  }
+
+  public int watchedKeys() {
+    return watchedCount;
+  }
+}

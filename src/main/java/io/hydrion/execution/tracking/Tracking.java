@@ -1,0 +1,380 @@
+package io.hydrion.execution.tracking;
+
+import static io.hydrion.config.Directives.TRACKING_TABLE_MAX_KEYS;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.tracking.Tracker.Mode;
+import io.hydrion.execution.tracking.Tracker.Options;
+import io.hydrion.execution.tracking.Tracker.Scope;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.SeededHash;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/** Knows which clients may have cached which keys, and tells them of changes. Thread-safe. */
+public final class Tracking {
+  /*
+   * A read is recorded, and a change reported, under the lock of the key's shard. So each change
+   * either precedes the read or finds its client. A read that another node runs is recorded before
+   * it is sent there. Wherever a bound is reached, clients are told too much, never too little.
+   */
+
+  /** The longest name that is kept or sent, in bytes. A longer one invalidates all keys. */
+  public static final int NAME_MAX = 256 * 1024;
+
+  private static final long TICK_MILLIS = 100;
+  private static final int EVICTIONS_PER_TICK = 10_000;
+
+  /** The table may take this much however small maxmemory is, if the heap allows. */
+  private static final long TABLE_BYTES_MIN = 16 << 20;
+
+  private final Settings settings;
+  private final MemoryBudget budget;
+  private final Scheduler timers;
+
+  /** The clients that have tracking on, by ID. */
+  private final Map<Long, Tracker> trackers = new ConcurrentHashMap<>();
+
+  private final TrackingTable table = new TrackingTable(id -> !trackers.containsKey(id));
+  private final PrefixIndex prefixes = new PrefixIndex();
+  private final InvalidationQueue.Account queues = new InvalidationQueue.Account();
+  private final AtomicLong evictedKeys = new AtomicLong();
+  private volatile boolean isActive;
+  private volatile long keysMax;
+  private volatile long tableBytesMax;
+
+  // Guarded by this.
+  private boolean isTicking;
+
+  public Tracking(Settings settings, MemoryBudget budget, Scheduler timers) {
+    this.settings = settings;
+    this.budget = budget;
+    this.timers = timers;
+    budget.register(MemoryBudget.Part.TRACKING, () -> table.bytes() + queues.bytes.get());
+    settings.addListener(this::applyLimits, TRACKING_TABLE_MAX_KEYS);
+  }
+
+  /** Whether any client tracks keys. If not, neither reads nor changes need to be reported. */
+  public boolean isActive() {
+    return isActive;
+  }
+
+  // ---- clients
+
+  /** Turns a client's tracking on, or changes its options. */
+  public synchronized void enable(Session session, Options options) {
+    if (options.redirect() instanceof Session target) {
+      Tracker unused = attach(target);
+    }
+    Tracker tracker = attach(session);
+    if (session.isClosing()) {
+      return; // it may have been forgotten already
+    }
+    tracker.setOptions(options);
+    trackers.put(session.id(), tracker);
+    isActive = true;
+    if (!isTicking) {
+      isTicking = true;
+      tick(0);
+    }
+  }
+
+  /** Adds a prefix of at most {@link #NAME_MAX} bytes to a client in broadcasting mode. */
+  public synchronized void addPrefix(Session session, byte[] prefix) {
+    if (trackers.get(session.id()) instanceof Tracker tracker) {
+      tracker.addPrefix(prefix);
+      prefixes.add(prefix, tracker);
+    }
+  }
+
+  /** Tells another node of all changes that begin here, for {@link #receive}. */
+  public synchronized void addRelay(Session node) {
+    attach(node).queue.setForNode();
+    enable(node, new Options(Mode.BCAST, Scope.RELAY, false, null));
+    addPrefix(node, Bytes.EMPTY);
+  }
+
+  private Tracker attach(Session session) {
+    if (Tracker.of(session) instanceof Tracker known) {
+      return known;
+    }
+    Tracker tracker = new Tracker(session, queues, SeededHash.newSeed() >>> 1 | 1);
+    session.setTracking(tracker);
+    return tracker;
+  }
+
+  /** Turns a client's tracking off. */
+  public synchronized void disable(Session session) {
+    if (trackers.remove(session.id()) instanceof Tracker tracker) {
+      tracker.prefixes().forEach(prefix -> prefixes.remove(prefix, tracker));
+      tracker.setOptions(Options.OFF);
+      if (trackers.isEmpty()) {
+        isActive = false;
+        table.clear();
+      }
+    }
+  }
+
+  /** Removes a client whose connection has ended. */
+  public void forget(Session session) {
+    if (Tracker.of(session) instanceof Tracker tracker) {
+      disable(session);
+      tracker.queue.close();
+    }
+  }
+
+  // ---- commands
+
+  /** Records a command that has run for a client; the locks of its keys are still held. */
+  public void ran(Session client, CommandSpec command, Arguments arguments) {
+    // The commands of a script are recorded one by one.
+    record(client, command, arguments, command.has(CommandFlags.READONLY) && !command.runsScript());
+  }
+
+  /** Records a command that is about to be sent to another node, and does not block there. */
+  public void forwards(Session client, CommandSpec command, Arguments arguments) {
+    record(client, command, arguments, command.has(CommandFlags.READONLY) || command.runsScript());
+    if (command.has(CommandFlags.WRITE)) {
+      // The other node's report may come after its reply, and clients expect to read their writes.
+      Cause cause = new Cause(Cause.Kind.REMOTE, Tracker.writerId(client), Cause.NOW);
+      forEachKey(command, arguments, key -> tellReaders(client.database(), key, cause));
+    }
+  }
+
+  /**
+   * Records a command that is about to block, on the client's own thread. Invalidations can't wait
+   * for its reply, so what another node may read for it is not left in the client's cache.
+   */
+  public void blocks(Session client, CommandSpec command, Arguments arguments) {
+    if (Tracker.of(client) instanceof Tracker tracker
+        && tracker.options().scope() == Scope.CLUSTER
+        && tracker.cachesReads()
+        && command.has(CommandFlags.READONLY)) {
+      forEachKey(command, arguments, tracker::invalidateAfterReply);
+    }
+  }
+
+  private void record(Session client, CommandSpec command, Arguments arguments, boolean reads) {
+    if (Tracker.of(client) instanceof Tracker tracker
+        && tracker.options().mode() != Mode.OFF
+        && !command.keySpecs().isEmpty()) {
+      tracker.queue.setHeld(true);
+      if (!reads || !tracker.cachesReads()) {
+        return;
+      } else if (readsMoreThanItsKeys(command, arguments)) {
+        forEachKey(command, arguments, key -> tracker.invalidate(key, Cause.NOW));
+      } else if (tracker.options().mode() != Mode.BCAST) {
+        forEachKey(command, arguments, key -> remember(tracker, key));
+      }
+    }
+  }
+
+  /**
+   * Event streams are no keys, and clients can't tell which keys a pattern of SORT_RO stands for.
+   * Nor does this node learn what a forwarded script reads.
+   */
+  private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
+    if (command.runsScript()) {
+      return (command.flags(arguments) & CommandFlags.UNDECLARED_KEYS) != 0;
+    } else if (command.name().equals("sort_ro")) {
+      for (int i = 2; i < arguments.argc(); i++) {
+        for (int at = 0; at < arguments.length(i); at++) {
+          if (arguments.bytes(i)[arguments.offset(i) + at] == '*') {
+            return true;
+          }
+        }
+      }
+    }
+    return command.group().equals("event");
+  }
+
+  private static void forEachKey(CommandSpec command, Arguments arguments, Consumer<byte[]> to) {
+    boolean unused =
+        command.keys(
+            arguments,
+            (i, flags) ->
+                to.accept(name(arguments.bytes(i), arguments.offset(i), arguments.length(i))));
+  }
+
+  /** Copies a name, or enough of it to see that it is too long. */
+  private static byte[] name(byte[] a, int off, int len) {
+    return Bytes.copy(a, off, Math.min(len, NAME_MAX + 1));
+  }
+
+  private void remember(Tracker tracker, byte[] key) {
+    if (key.length > NAME_MAX) {
+      tracker.invalidateAll(Cause.NOW);
+    } else {
+      table.add(key, tracker.session.id());
+      evict(2 + key.length / 64); // enough to free more than it takes
+    }
+  }
+
+  // ---- changes
+
+  /** Reports that the key with the name in a range of bytes has changed. */
+  public void invalidate(int database, byte[] a, int off, int len, Cause cause) {
+    byte[] key = name(a, off, len);
+    tellReaders(database, key, cause);
+    prefixes.forEachMatch(
+        key,
+        (prefix, tracker) -> {
+          if (tracker.hears(cause.kind())
+              && !tracker.hasWritten(cause)
+              && tracker.maySee(database, key)) {
+            tracker.broadcast(prefix, database, key, cause);
+          }
+        });
+  }
+
+  private void tellReaders(int database, byte[] key, Cause cause) {
+    table.removeIf(
+        key,
+        id -> {
+          Tracker tracker = trackers.get(id);
+          if (tracker == null || tracker.options().mode() == Mode.BCAST) {
+            return true;
+          } else if (!tracker.hears(cause.kind()) || !tracker.maySee(database, key)) {
+            return false;
+          } else if (tracker.hasWritten(cause)) {
+            // By the time another node reports the write, the client may have read the key again.
+            return tracker.options().scope() != Scope.CLUSTER;
+          }
+          tracker.invalidate(key, cause.afterCommand());
+          return true;
+        });
+  }
+
+  /** Reports that any key may have changed. */
+  public void invalidateAll(Cause cause) {
+    // Otherwise some readers are not told, and have to stay in the table.
+    boolean isForAll = cause.kind() != Cause.Kind.REMOTE;
+    if (isActive && isForAll) {
+      table.clear();
+    }
+    for (Tracker tracker : trackers.values()) {
+      if (tracker.hears(cause.kind()) || (isForAll && tracker.options().scope() != Scope.RELAY)) {
+        tracker.invalidateAll(cause.afterCommand());
+      }
+    }
+  }
+
+  /** Reports that any key of some slots may have changed. */
+  public void invalidateSlots(BitSet slots, Cause.Kind kind) {
+    if (isActive && !slots.isEmpty()) {
+      table.removeSlots(slots, this::untrack);
+      for (Tracker tracker : trackers.values()) {
+        if (tracker.options().mode() == Mode.BCAST && tracker.hears(kind)) {
+          tracker.invalidateAll(Cause.NOW);
+        }
+      }
+    }
+  }
+
+  /** Applies a push message of a node for which this one is a {@linkplain #addRelay relay}. */
+  public void receive(byte[] push) {
+    if (Invalidation.Relayed.read(push) instanceof Invalidation.Relayed message) {
+      List<Cause.Sending> afterAll = new ArrayList<>();
+      Cause cause = new Cause(Cause.Kind.REMOTE, message.writer(), afterAll::add);
+      message.keys().forEach(key -> invalidate(message.database(), key, 0, key.length, cause));
+      afterAll.forEach(Cause.Sending::start);
+    } else {
+      invalidateAll(Cause.of(Cause.Kind.REMOTE));
+    }
+  }
+
+  /** Tells a client of a key that is no longer in the table. */
+  private void untrack(byte[] key, long id) {
+    if (trackers.get(id) instanceof Tracker tracker && tracker.options().mode() != Mode.BCAST) {
+      tracker.invalidate(key, Cause.NOW);
+    }
+  }
+
+  // ---- limits
+
+  private boolean isTableFull() {
+    return table.keys() > keysMax || table.bytes() > tableBytesMax;
+  }
+
+  private void evict(int most) {
+    for (int i = 0; i < most && isTableFull(); i++) {
+      synchronized (table) { // or two threads would evict a key each for the same excess
+        if (isTableFull()) {
+          evictedKeys.incrementAndGet();
+          table.evict(this::untrack);
+        }
+      }
+    }
+  }
+
+  private void applyLimits() {
+    long wanted = settings.get(TRACKING_TABLE_MAX_KEYS);
+    keysMax = wanted == 0 ? Long.MAX_VALUE : wanted;
+    tableBytesMax =
+        Math.min(Math.max(budget.smallShare(), TABLE_BYTES_MIN), budget.capacity() / 32);
+    queues.limit = tableBytesMax / 2;
+    evict(EVICTIONS_PER_TICK);
+  }
+
+  private void tick(long number) {
+    synchronized (this) {
+      isTicking = isActive;
+      if (isTicking) {
+        var unused = timers.after(TICK_MILLIS, () -> tick(number + 1));
+      }
+    }
+    applyLimits();
+    trackers.values().forEach(tracker -> tracker.tick(number));
+  }
+
+  // ---- statistics
+
+  /** How many clients have tracking on. */
+  public long clients() {
+    return trackers.values().stream().filter(each -> each.options().scope() != Scope.RELAY).count();
+  }
+
+  /** Whether any client needs to hear of the changes on other nodes. */
+  public boolean hasClusterClients() {
+    return trackers.values().stream().anyMatch(each -> each.options().scope() == Scope.CLUSTER);
+  }
+
+  public long keys() {
+    return table.keys();
+  }
+
+  /** The number of pairs of a key and a client that has read it. */
+  public long items() {
+    return table.items();
+  }
+
+  public int prefixes() {
+    return prefixes.size();
+  }
+
+  /** How many keys have been invalidated because the table was full. */
+  public long evictedKeys() {
+    return evictedKeys.get();
+  }
+
+  /** How often a client has been told to drop all keys because there was no room to name them. */
+  public long overflows() {
+    return queues.overflows.get();
+  }
+
+  public void resetCounts() {
+    evictedKeys.set(0);
+    queues.overflows.set(0);
+  }
+}

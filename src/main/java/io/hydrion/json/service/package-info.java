@@ -1,8 +1,0 @@
-/**
- * The JSON.* commands, and {@link io.hydrion.json.service.JsonValue}, a document as the value of a
- * key. The lock of its shard guards which document a key has.
- */
-@NullMarked
-package io.hydrion.json.service;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Runs Lua functions on trees of nodes until they are hot. Nodes may be shared by threads. */
-@NullMarked
-package io.hydrion.lua.interpreter;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * Lua's standard libraries: base, coroutine, string, table, math and os. Their functions work on
- * the state that calls them.
- */
-@NullMarked
-package io.hydrion.lua.stdlib;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,186 @@
+package io.hydrion.module.event.client;
+
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.Selection;
+import io.vertx.core.Context;
+import java.util.concurrent.Flow;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A subscription to a server's events. It knows which event is next: when the connection breaks, it
+ * opens another and resumes from there. An event is read from the connection when the subscriber
+ * asks for it, so a slow one applies backpressure to the server instead of filling this process's
+ * memory. Belongs to the client's event loop.
+ */
+final class RemoteSubscription implements Flow.Subscription {
+  private static final long RETRY_MIN_MS = 20;
+  private static final long RETRY_MAX_MS = 5_000;
+
+  private final EventClient client;
+  private final Context loop;
+  private final Flow.Subscriber<? super Event> subscriber;
+  private final Consumer<RemoteSubscription> whenOver;
+
+  private Selection next;
+  private long wanted;
+  private @Nullable EventConnection<?> arrival;
+
+  /** Whether a requested item is still outstanding. */
+  private boolean isAsking;
+
+  private boolean wasConnected;
+  private boolean wasDeletion;
+  private boolean isOver;
+  private long retryMs = RETRY_MIN_MS;
+
+  RemoteSubscription(
+      EventClient client,
+      Selection which,
+      Flow.Subscriber<? super Event> subscriber,
+      Consumer<RemoteSubscription> whenOver) {
+    this.client = client;
+    this.subscriber = subscriber;
+    this.whenOver = whenOver;
+    next = which;
+    loop = client.loop;
+  }
+
+  void start() {
+    subscriber.onSubscribe(this);
+    loop.runOnContext(any -> connect());
+  }
+
+  // ---- the connection
+
+  private void connect() {
+    if (!isOver) {
+      client
+          .connect(next)
+          .onComplete(
+              opened -> {
+                if (opened.succeeded()) {
+                  begin(opened.result());
+                } else if (wasConnected) {
+                  connectLater();
+                } else {
+                  fail(opened.cause());
+                }
+              });
+    }
+  }
+
+  private void connectLater() {
+    client.vertx.setTimer(retryMs, any -> connect());
+    retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
+  }
+
+  private <T> void begin(EventConnection<T> opened) {
+    if (isOver) {
+      opened.cancel().run();
+      return;
+    }
+    wasConnected = true;
+    arrival = opened;
+    isAsking = false;
+    opened
+        .items()
+        .pause()
+        .exceptionHandler(broken -> end(opened))
+        .endHandler(end -> end(opened))
+        .handler(item -> take(opened.toEvent().apply(item)));
+    ask();
+  }
+
+  private void end(EventConnection<?> ended) {
+    if (arrival == ended) {
+      arrival = null;
+      Exception refusal = ended.refusal().get();
+      if (refusal == null) {
+        connectLater();
+      } else {
+        fail(refusal);
+      }
+    }
+  }
+
+  // ---- events
+
+  @Override
+  public void request(long count) {
+    loop.runOnContext(
+        any -> {
+          if (count < 1) {
+            fail(new IllegalArgumentException("requested: " + count));
+          } else {
+            wanted = wanted + count < 0 ? Long.MAX_VALUE : wanted + count;
+            ask();
+          }
+        });
+  }
+
+  private void ask() {
+    EventConnection<?> open = arrival;
+    if (open != null && !isAsking && wanted > 0) {
+      isAsking = true;
+      open.items().fetch(1);
+    }
+  }
+
+  private void take(@Nullable Event event) {
+    isAsking = false;
+    if (event != null && !isOver && !isRepeated(event)) {
+      retryMs = RETRY_MIN_MS;
+      next = next.after(event);
+      wasDeletion = event.isDeletion();
+      wanted--;
+      subscriber.onNext(event);
+    }
+    ask();
+  }
+
+  /** A subscription to a stream that resumes at a deletion gets it again. */
+  private boolean isRepeated(Event event) {
+    return wasDeletion
+        && next.stream() != null
+        && event.isDeletion()
+        && event.version() == next.from();
+  }
+
+  // ---- the end
+
+  /** Ends the subscription; returns whether it was still active. */
+  private boolean stop() {
+    if (isOver) {
+      return false;
+    }
+    isOver = true;
+    EventConnection<?> open = arrival;
+    arrival = null;
+    if (open != null) {
+      open.cancel().run();
+    }
+    whenOver.accept(this);
+    return true;
+  }
+
+  private void fail(Throwable failure) {
+    if (stop()) {
+      subscriber.onError(EventClient.known(failure));
+    }
+  }
+
+  void complete() {
+    loop.runOnContext(
+        any -> {
+          if (stop()) {
+            subscriber.onComplete();
+          }
+        });
+  }
+
+  @Override
+  public void cancel() {
+    loop.runOnContext(any -> stop());
+  }
+}

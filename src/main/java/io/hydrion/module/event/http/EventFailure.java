@@ -1,0 +1,114 @@
+package io.hydrion.module.event.http;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.client.AppendErrors;
+import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.text.Printable;
+import io.vertx.core.MultiMap;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.handler.HttpException;
+import io.vertx.grpc.common.GrpcStatus;
+import io.vertx.grpc.server.GrpcServerResponse;
+import java.io.IOException;
+import java.util.NoSuchElementException;
+import java.util.concurrent.CompletionException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An event store refusal in HTTP and gRPC terms.
+ *
+ * @param refusal the store's original exception, for our clients; null if there is none
+ */
+record EventFailure(
+    int httpStatus, GrpcStatus grpcStatus, String text, @Nullable AppendException refusal) {
+  private static final Logger LOG = LogManager.getLogger(EventFailure.class);
+
+  static EventFailure of(Throwable thrown) {
+    Throwable why =
+        thrown instanceof CompletionException wrapped && wrapped.getCause() != null
+            ? wrapped.getCause()
+            : thrown;
+    String text = Printable.withoutDirectories(String.valueOf(why.getMessage()));
+    if (why instanceof AppendException refusal) {
+      return switch (refusal.reason()) {
+        case WRONG_VERSION -> new EventFailure(409, GrpcStatus.FAILED_PRECONDITION, text, refusal);
+        case STREAM_EXISTS, DUPLICATE_ID ->
+            new EventFailure(409, GrpcStatus.ALREADY_EXISTS, text, refusal);
+        case STREAM_NOT_FOUND -> new EventFailure(404, GrpcStatus.NOT_FOUND, text, refusal);
+        case BUSY -> new EventFailure(503, GrpcStatus.RESOURCE_EXHAUSTED, text, refusal);
+        case NOT_WRITTEN, FAILED, CLOSED, READ_ONLY, NO_REPLICAS, UNCONFIRMED, DIVERGED ->
+            new EventFailure(503, GrpcStatus.UNAVAILABLE, text, refusal);
+      };
+    }
+    if (why instanceof HttpException refused) {
+      int status = refused.getStatusCode();
+      GrpcStatus grpc =
+          switch (status) {
+            case 403 -> GrpcStatus.PERMISSION_DENIED;
+            case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
+            default -> GrpcStatus.UNAVAILABLE;
+          };
+      return new EventFailure(status, grpc, refused.getPayload(), null);
+    }
+    if (why instanceof IllegalArgumentException) {
+      return new EventFailure(400, GrpcStatus.INVALID_ARGUMENT, text, null);
+    }
+    if (why instanceof NoSuchElementException) {
+      return new EventFailure(404, GrpcStatus.NOT_FOUND, text, null);
+    }
+    if (why instanceof IOException failure && DiskHealth.isDamage(failure)) {
+      return new EventFailure(503, GrpcStatus.DATA_LOSS, text, null); // its node has logged it
+    }
+    LOG.error("The event store has failed", why);
+    return new EventFailure(503, GrpcStatus.UNAVAILABLE, text, null);
+  }
+
+  /** The version to expect next time; -1 if not applicable. */
+  private long currentVersion() {
+    return httpStatus == 409 && refusal != null ? refusal.currentVersion() : -1;
+  }
+
+  private void putReason(MultiMap headers) {
+    if (refusal != null) {
+      AppendErrors.put(headers, refusal.reason(), refusal.currentVersion());
+    }
+  }
+
+  void send(HttpServerResponse response) {
+    if (response.headWritten() || response.closed()) {
+      return;
+    }
+    OutputBuffer body = new OutputBuffer(text.length() + 64).add("{\"error\":").string(text);
+    if (currentVersion() >= 0) {
+      body.add(",\"currentVersion\":" + currentVersion());
+    }
+    putReason(response.headers());
+    response
+        .setStatusCode(httpStatus)
+        .putHeader("content-type", "application/json")
+        .end(body.add('}').toBuffer());
+  }
+
+  /** Ends server-sent events with one that says why, and whether to give up. */
+  void sendAsEvent(HttpServerResponse response) {
+    if (!response.ended() && !response.closed()) {
+      boolean isFinal = httpStatus < 429 || grpcStatus == GrpcStatus.DATA_LOSS;
+      OutputBuffer event = new OutputBuffer(text.length() + 64);
+      event.add("event: error\ndata: {\"error\":").string(text);
+      response.end(event.add(",\"final\":" + isFinal + "}\n\n").toBuffer());
+    }
+  }
+
+  /** Ends a call; the text includes the current version where relevant. */
+  void send(GrpcServerResponse<?, ?> response, boolean hasSentHeaders) {
+    long version = currentVersion();
+    putReason(hasSentHeaders ? response.trailers() : response.headers());
+    response
+        .status(grpcStatus)
+        .statusMessage(version < 0 ? text : text + ", the current version is " + version)
+        .end();
+  }
+}

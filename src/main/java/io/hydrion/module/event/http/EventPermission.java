@@ -1,0 +1,115 @@
+package io.hydrion.module.event.http;
+
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.WordArguments;
+import io.hydrion.security.acl.AclLog;
+import io.hydrion.security.acl.Denial;
+import io.hydrion.security.acl.User;
+import io.hydrion.server.Backend;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.util.Bytes;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Permission for one kind of event store operation. An HTTP or gRPC request is allowed if the
+ * corresponding command has its usual name, and the user's ACL rules and the server's state would
+ * allow it.
+ */
+enum EventPermission {
+  APPEND("event.append", ""),
+  DELETE("event.delete", ""),
+  RETAIN("event.retain", ""),
+  INFO("event.info", ""),
+  READ("event.read", ""),
+  READ_ALL("event.readall", ""),
+  SUBSCRIBE("event.subscribe", ""),
+  SUBSCRIBE_ALL("event.subscribeall", ""),
+  SAVE_SNAPSHOT("event.snapshot", "save"),
+  LOAD_SNAPSHOT("event.snapshot", "load"),
+  DELETE_SNAPSHOT("event.snapshot", "delete");
+
+  private final String name;
+  private final String subcommand;
+
+  EventPermission(String name, String subcommand) {
+    this.name = name;
+    this.subcommand = subcommand;
+  }
+
+  /** The right to read a stream, or all of them (null). */
+  static EventPermission toRead(@Nullable String stream, boolean isLive) {
+    if (stream == null) {
+      return isLive ? SUBSCRIBE_ALL : READ_ALL;
+    }
+    return isLive ? SUBSCRIBE : READ;
+  }
+
+  /**
+   * Checks a request for a stream, or for all of them (null).
+   *
+   * @throws HttpException when it is refused
+   */
+  void check(Exchange exchange, @Nullable String stream) {
+    if (stream != null && stream.length() > EventRecord.TEXT_MAX) { // before it is copied
+      throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
+    }
+    checkUser(exchange, stream);
+    int restrictions = exchange.backend().context().flags().restrictions();
+    if ((restrictions & ServerFlags.STALE) != 0) {
+      throw new HttpException(503, Errors.STALE);
+    } else if ((restrictions & ServerFlags.LOADING) != 0) {
+      throw new HttpException(503, Errors.LOADING);
+    }
+  }
+
+  /** As {@link #check}, for {@code rename-command} and the ACL rules only. */
+  void checkUser(Exchange exchange, @Nullable String stream) {
+    Backend backend = exchange.backend();
+    if (backend.context().commands().isRenamed(name)) {
+      throw new HttpException(403, "ERR unknown command '" + name + "'");
+    }
+    User user = exchange.user();
+    if (!user.isLimited()) {
+      return;
+    }
+    CommandSpec command = command(backend);
+    String key = stream == null ? "" : Bytes.string(Bytes.utf8(stream));
+    Arguments call =
+        new WordArguments(
+            subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
+    Denial denial = user.check(command, call, 0);
+    if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, 0, false)) {
+      denial = new Denial(Denial.Reason.KEY, 0);
+    }
+    if (denial != null) {
+      AclLog log = backend.context().users().log();
+      log.add(
+          denial.reason(),
+          AclLog.Context.TOPLEVEL,
+          denial.argument() == 0 ? command.fullName() : key,
+          user.name(),
+          () -> "addr=" + exchange.request().remoteAddress(),
+          backend.context().clock().millis());
+      backend
+          .context()
+          .audit()
+          .denied(exchange.actor(), denial.reason().auditName(), command.fullName());
+      throw new HttpException(
+          403, "NOPERM " + denial.describe(user.name(), command.fullName(), ""));
+    }
+  }
+
+  private CommandSpec command(Backend backend) {
+    CommandSpec row =
+        Objects.requireNonNull(
+            backend.context().commands().findOriginal(Bytes.of(name), 0, name.length()));
+    return subcommand.isEmpty() ? row : Objects.requireNonNull(row.subcommands().get(subcommand));
+  }
+}

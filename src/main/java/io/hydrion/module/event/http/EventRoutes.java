@@ -1,0 +1,480 @@
+package io.hydrion.module.event.http;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BinaryNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Retention;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.StoredSnapshot;
+import io.hydrion.module.event.service.EventService;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.StoreReads;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpClientConnection;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.JsonBody;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.PathCommand;
+import io.hydrion.server.http.Routes;
+import io.hydrion.server.http.ServerSentEvents;
+import io.hydrion.util.Bytes;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The event store: appending, deleting, reading as lines of JSON, and subscribing by server-sent
+ * events, whose ids indicate where to resume after an interruption.
+ */
+public final class EventRoutes implements Routes {
+  private static final List<String> EVENT_FIELDS =
+      List.of("eventId", "event_id", "eventType", "event_type", "data", "metadata");
+
+  private static final List<String> LIMITS = List.of("maxCount", "maxAgeMillis");
+
+  private final HttpGateway gateway;
+  private final EventService events;
+
+  public EventRoutes(HttpGateway gateway, EventService events) {
+    this.gateway = gateway;
+    this.events = events;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.post("/streams/:id").handler(this::append);
+    router.delete("/streams/:id").handler(this::delete);
+    router.get("/streams/:id").handler(context -> read(context, stream(context)));
+    router.get("/all").handler(context -> read(context, null));
+    router.put("/streams/:id/retention").handler(this::setRetention);
+    router.get("/streams/:id/retention").handler(this::getRetention);
+    router.put("/streams/:id/snapshot").handler(this::saveSnapshot);
+    router.get("/streams/:id/snapshot").handler(this::loadSnapshot);
+    router.delete("/streams/:id/snapshot").handler(this::deleteSnapshot);
+    // By GET, as browsers do it; Upstash's clients subscribe to channels by POST.
+    router.get("/subscribe/all").handler(context -> subscribe(context, null));
+    router.get("/subscribe/streams/:id").handler(context -> subscribe(context, stream(context)));
+  }
+
+  /** The stream that the path names. Names that are not UTF-8 would collide when decoded. */
+  private static String stream(RoutingContext context) {
+    byte[] path = PathCommand.decode(context.request().path(), false);
+    if (!Arrays.equals(path, Bytes.utf8(new String(path, StandardCharsets.UTF_8)))) {
+      throw new HttpException(400, "ERR the name of a stream must be UTF-8");
+    }
+    return context.pathParam("id");
+  }
+
+  private Exchange begin(RoutingContext context, EventPermission right, String stream) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    right.check(exchange, stream);
+    return exchange;
+  }
+
+  // ---- appending
+
+  private void append(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.APPEND, stream)
+        .json(
+            JsonBody.DATA,
+            json -> {
+              List<NewEvent> all = events(json);
+              long expected = expected(json);
+              respond(
+                  context,
+                  201,
+                  events.whenOpen().thenCompose(store -> store.append(stream, all, expected)));
+            });
+  }
+
+  /** The events of an append: those in its field "events", or the one that it is. */
+  private static List<NewEvent> events(JsonNode json) {
+    if (!json.hasNonNull("events")) {
+      return List.of(event(json));
+    }
+    JsonNode array = json.get("events");
+    if (!array.isArray()
+        || !array.valueStream().allMatch(JsonNode::isObject)
+        || EVENT_FIELDS.stream().anyMatch(json::hasNonNull)) {
+      throw new HttpException(400, "ERR events must be an array of objects, in place of one event");
+    }
+    if (array.valueStream().anyMatch(event -> expected(event) != EventStore.ANY_VERSION)) {
+      throw new HttpException(400, "ERR expectedVersion belongs beside events, not into them");
+    }
+    return array.valueStream().map(EventRoutes::event).toList();
+  }
+
+  private static NewEvent event(JsonNode json) {
+    return new NewEvent(
+        text(json, "eventId", "event_id"),
+        text(json, "eventType", "event_type"),
+        data(json),
+        text(json, "metadata", "metadata"));
+  }
+
+  private void delete(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.DELETE, stream);
+    long expected = number(context, "expectedVersion", EventStore.ANY_VERSION);
+    respond(context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
+  }
+
+  /**
+   * Continues with an operation's result on the client's event loop, or sends an error response.
+   */
+  private static <T> void await(
+      RoutingContext context, CompletableFuture<T> operation, Consumer<T> next) {
+    HttpClientConnection connection = HttpClientConnection.of(context.request());
+    operation.whenComplete(
+        (result, failure) ->
+            connection.execute(
+                () -> {
+                  if (failure != null) {
+                    EventFailure.of(failure).send(context.response());
+                  } else if (!context.response().closed()) {
+                    next.accept(result);
+                  }
+                }));
+  }
+
+  private static void respond(
+      RoutingContext context, int status, CompletableFuture<AppendResult> appended) {
+    await(
+        context,
+        appended,
+        where -> {
+          if (where.isDuplicate()) {
+            context.response().putHeader("duplicate", "true");
+          }
+          respond(context.response(), status, place(where));
+        });
+  }
+
+  private static void respond(HttpServerResponse response, int status, OutputBuffer json) {
+    response
+        .setStatusCode(status)
+        .putHeader("content-type", "application/json")
+        .end(json.toBuffer());
+  }
+
+  private static OutputBuffer place(AppendResult where) {
+    return new OutputBuffer(64)
+        .add("{\"position\":" + where.position() + ",\"version\":" + where.version() + "}");
+  }
+
+  /** A field by one of its two names; null counts as missing. */
+  private static JsonNode field(JsonNode json, String name, String otherName) {
+    JsonNode value = json.hasNonNull(name) ? json.get(name) : json.path(otherName);
+    return value.isNull() ? MissingNode.getInstance() : value;
+  }
+
+  private static String text(JsonNode json, String name, String otherName) {
+    JsonNode value = field(json, name, otherName);
+    if (!value.isTextual() && !value.isMissingNode()) {
+      throw new HttpException(400, "ERR " + name + " must be a string");
+    }
+    return JsonBody.text(value);
+  }
+
+  private static byte[] data(JsonNode json) {
+    if (json.get("data") instanceof BinaryNode data) {
+      return data.binaryValue();
+    }
+    if (json.hasNonNull("data")) {
+      throw new HttpException(400, "ERR data must be a string");
+    }
+    return Bytes.EMPTY;
+  }
+
+  private static long number(JsonNode value, String name) {
+    if (!value.isIntegralNumber() || !value.canConvertToLong()) {
+      throw new HttpException(400, "ERR " + name + " must be an integer");
+    }
+    return value.asLong();
+  }
+
+  private static long expected(JsonNode json) {
+    JsonNode value = field(json, "expectedVersion", "expected_version");
+    return value.isMissingNode() ? EventStore.ANY_VERSION : number(value, "expectedVersion");
+  }
+
+  // ---- retention
+
+  private void setRetention(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.RETAIN, stream)
+        .json(
+            JsonBody.DATA,
+            json -> {
+              if (!json.isObject()
+                  || !json.propertyStream().allMatch(field -> LIMITS.contains(field.getKey()))) {
+                throw new HttpException(400, "ERR a retention has the fields " + LIMITS);
+              }
+              long count = limit(json, "maxCount");
+              long age = limit(json, "maxAgeMillis");
+              respondEmpty(
+                  context,
+                  events
+                      .whenOpen()
+                      .thenCompose(store -> store.setRetention(stream, new Retention(count, age))));
+            });
+  }
+
+  private static long limit(JsonNode json, String name) {
+    return json.hasNonNull(name) ? number(json.get(name), name) : 0;
+  }
+
+  private void getRetention(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.INFO, stream);
+    await(
+        context,
+        events.call(store -> store.versions(stream).retention()),
+        retention ->
+            respond(
+                context.response(),
+                200,
+                new OutputBuffer(80)
+                    .add("{\"maxCount\":" + retention.maxCount())
+                    .add(",\"maxAgeMillis\":" + retention.maxAgeMillis() + "}")));
+  }
+
+  // ---- snapshots
+
+  private void saveSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.SAVE_SNAPSHOT, stream)
+        .json(
+            JsonBody.DATA,
+            json -> {
+              long version = number(json.path("version"), "version");
+              byte[] data = data(json);
+              respondEmpty(
+                  context,
+                  events
+                      .whenOpen()
+                      .thenCompose(store -> store.saveSnapshot(stream, version, data)));
+            });
+  }
+
+  private void deleteSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.DELETE_SNAPSHOT, stream);
+    respondEmpty(context, events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)));
+  }
+
+  private static void respondEmpty(
+      RoutingContext context, CompletableFuture<AppendResult> appended) {
+    await(context, appended, where -> context.response().setStatusCode(204).end());
+  }
+
+  private void loadSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    Exchange exchange = begin(context, EventPermission.LOAD_SNAPSHOT, stream);
+    await(
+        context,
+        RequiredReads.snapshot(
+            events,
+            exchange,
+            stream,
+            EventRoutes::json,
+            body -> {
+              if (!context.response().closed()) {
+                exchange.respondJson(200, body);
+              }
+            }),
+        sent -> {});
+  }
+
+  private static OutputBuffer json(StoredSnapshot snapshot) {
+    byte[] data = snapshot.data();
+    OutputBuffer json = new OutputBuffer(data.length / 3 * 4 + 128);
+    json.add("{\"version\":" + snapshot.version() + ",\"time\":" + snapshot.timeMillis());
+    json.add(",\"data\":").base64(data, 0, data.length);
+    return json.add('}');
+  }
+
+  // ---- reading
+
+  private static long number(RoutingContext context, String name, long otherwise) {
+    String text = context.request().getParam(name);
+    try {
+      return text == null ? otherwise : Long.parseLong(text);
+    } catch (NumberFormatException e) {
+      throw new HttpException(400, "ERR " + name + " must be an integer");
+    }
+  }
+
+  /** How many events to send at most; 0 for all. */
+  private static int count(RoutingContext context) {
+    long count = number(context, "count", 0);
+    if (count < 0 || count > Integer.MAX_VALUE) {
+      throw new HttpException(400, "ERR count must not be negative, or too large");
+    }
+    return (int) count;
+  }
+
+  private static boolean flag(RoutingContext context, String name) {
+    return switch (context.request().getParam(name, "false").toLowerCase(Locale.ROOT)) {
+      case "true" -> true;
+      case "false" -> false;
+      default -> throw new HttpException(400, "ERR " + name + " must be true or false");
+    };
+  }
+
+  private static Selection selection(
+      RoutingContext context, @Nullable String stream, long from, @Nullable String clusterFrom) {
+    boolean isBackward = flag(context, "backward");
+    if (from < (isBackward ? -1 : 0)) {
+      throw new HttpException(400, "ERR from must not be negative");
+    }
+    try {
+      return new Selection(
+          stream,
+          from,
+          flag(context, "includeDeleted"),
+          isBackward,
+          Set.copyOf(context.request().params().getAll("type")),
+          context.request().getParam("prefix", ""),
+          clusterFrom);
+    } catch (IllegalArgumentException e) {
+      throw new HttpException(400, "ERR " + e.getMessage());
+    }
+  }
+
+  private void read(RoutingContext context, @Nullable String stream) {
+    long from = number(context, "from", flag(context, "backward") ? Selection.END : 0);
+    Selection which = selection(context, stream, from, null);
+    int count = count(context);
+    EventStream response = response(context, which, false);
+    await(
+        context,
+        events.call(store -> RequiredReads.stream(store, which)),
+        store -> {
+          context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
+          if (count == 0) {
+            response.sendAll(store, new StoreReads.Start(which, 0), false);
+          } else {
+            response.sendPage(which, count);
+          }
+        });
+  }
+
+  private void subscribe(RoutingContext context, @Nullable String stream) {
+    String last = context.request().getHeader("last-event-id");
+    String first = context.request().getParam("from", "0");
+    boolean isOfCluster = flag(context, "cluster"); // its first message is a checkpoint
+    boolean isNewOnly = !isOfCluster && last == null && first.equals("$");
+    long from =
+        isOfCluster || isNewOnly ? 0 : last != null ? after(last) : number(context, "from", 0);
+    Selection which =
+        selection(
+            context, stream, from, isOfCluster ? Objects.requireNonNullElse(last, first) : null);
+    EventStream response = response(context, which, true);
+    await(
+        context,
+        events.call(store -> Map.entry(store, StoreReads.start(store, which, isNewOnly))),
+        start -> {
+          ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
+          if (isNewOnly) { // so that a client that reconnects does not start anew
+            context.response().write("id: " + (start.getValue().which().from() - 1) + "\n\n");
+          }
+          response.sendAll(start.getKey(), start.getValue(), true);
+        });
+  }
+
+  private static long after(String lastEventId) {
+    try {
+      return Long.parseLong(lastEventId) + 1;
+    } catch (NumberFormatException e) {
+      throw new HttpException(400, "ERR Last-Event-ID must be the id of an event");
+    }
+  }
+
+  /**
+   * @param isLive whether to write server-sent events; else lines
+   */
+  private EventStream response(RoutingContext context, Selection which, boolean isLive) {
+    HttpServerResponse response = context.response();
+    return new EventStream(events, Exchange.begin(context, gateway), which.stream(), isLive) {
+      @Override
+      OutputBuffer encode(List<Event> page) {
+        OutputBuffer out = new OutputBuffer(size(page));
+        page.forEach(event -> EventRoutes.write(out, event, which, isLive));
+        return out;
+      }
+
+      @Override
+      Future<Void> write(Buffer page) {
+        return response.write(page);
+      }
+
+      @Override
+      void end(@Nullable Throwable failure) {
+        if (failure == null) {
+          response.end();
+          return;
+        }
+        if (isLive) {
+          EventFailure.of(failure).sendAsEvent(response);
+        } else {
+          EventFailure.of(failure).send(response);
+        }
+        if (!response.ended()) { // too late for a status: the client sees that it is cut off
+          response.reset();
+        }
+      }
+    };
+  }
+
+  private static void write(OutputBuffer out, Event event, Selection which, boolean isLive) {
+    if (isLive) {
+      if (which.clusterFrom() == null) {
+        out.add("id: " + (which.after(event).from() - 1) + "\n");
+      } else if (event.isCheckpoint()) {
+        out.add("id: " + event.checkpoint() + "\n");
+      }
+      out.add(event.isCheckpoint() ? "event: checkpoint\ndata: " : "data: ");
+    }
+    if (event.isCheckpoint()) {
+      out.add("{\"checkpoint\":").string(event.checkpoint());
+    } else {
+      writeFields(out, event);
+    }
+    out.add(isLive ? "}\n\n" : "}\n");
+  }
+
+  private static void writeFields(OutputBuffer out, Event event) {
+    out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
+    out.add(",\"stream_id\":").string(event.stream()); // HydraDB has both spellings
+    out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
+    out.add(",\"eventType\":").string(event.type());
+    if (!event.metadata().isEmpty()) {
+      out.add(",\"metadata\":").string(event.metadata());
+    }
+    out.add(",\"time\":" + event.timeMillis() + ",\"data\":");
+    out.base64(event.data(), 0, event.data().length);
+    if (event.isDeletion()) {
+      out.add(",\"deleted\":true");
+    } else if (event.isTruncation()) {
+      out.add(",\"truncated\":true");
+    }
+  }
+}

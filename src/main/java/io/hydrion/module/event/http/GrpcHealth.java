@@ -1,0 +1,69 @@
+package io.hydrion.module.event.http;
+
+import static io.hydrion.module.event.proto.EventMessages.parse;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import io.hydrion.module.event.proto.EventMessages;
+import io.hydrion.module.event.service.EventService;
+import io.vertx.grpc.common.GrpcStatus;
+import io.vertx.grpc.health.v1.HealthCheckRequest;
+import io.vertx.grpc.health.v1.HealthCheckResponse;
+import io.vertx.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.vertx.grpc.health.v1.HealthListResponse;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * gRPC's usual health service. The one of Vert.x keeps the names that clients have watched after
+ * they have gone; here nothing is kept, so a watch gets only the status at its start.
+ */
+final class GrpcHealth {
+  static final ServiceDescriptor SERVICE =
+      HealthCheckRequest.getDescriptor().getFile().findServiceByName("Health");
+
+  /** The empty name stands for the whole server. */
+  private static final List<String> SERVING =
+      List.of(
+          "",
+          EventMessages.service().getFullName(),
+          SERVICE.getFullName(),
+          "grpc.reflection.v1.ServerReflection");
+
+  private final EventService events;
+
+  GrpcHealth(EventService events) {
+    this.events = events;
+  }
+
+  void serve(MethodDescriptor method, GrpcCall call) {
+    call.receiveOne(message -> handle(method, call, message));
+  }
+
+  private void handle(MethodDescriptor method, GrpcCall call, ByteString message)
+      throws IOException {
+    if (method.getName().equals("List")) {
+      HealthListResponse.Builder all = HealthListResponse.newBuilder();
+      SERVING.forEach(name -> all.putStatuses(name, status(true)));
+      call.end(all.build().toByteArray());
+      return;
+    }
+    boolean isKnown = SERVING.contains(parse(HealthCheckRequest.parser(), message).getService());
+    if (method.isServerStreaming()) {
+      var unused = call.write(status(isKnown).toByteArray());
+    } else if (isKnown) {
+      call.end(status(true).toByteArray());
+    } else {
+      call.fail(new EventFailure(404, GrpcStatus.NOT_FOUND, "no such service", null));
+    }
+  }
+
+  private HealthCheckResponse status(boolean isKnown) {
+    ServingStatus known =
+        events.fault() == null ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
+    return HealthCheckResponse.newBuilder()
+        .setStatus(isKnown ? known : ServingStatus.SERVICE_UNKNOWN)
+        .build();
+  }
+}

@@ -1,0 +1,381 @@
+package io.hydrion.module.event.index;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.EventSegment;
+import io.hydrion.module.event.segment.OpenFiles;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the events of a stream, and the event with an id. One thread adds events, any thread looks
+ * streams up.
+ */
+public final class EventIndex {
+  /*
+   * A log-structured merge tree (O'Neil et al., 1996). The newest events are indexed in memory and
+   * flushed to a file when they reach a limit. Eight adjacent files of similar size are merged into
+   * one, so there are at most seven files of each size. Each file has an in-memory filter that
+   * rules out most lookups.
+   *
+   * The tombstone of a deleted stream is an entry without events, whose first version is the
+   * stream's next one at that time. So it takes memory only until its part is flushed.
+   *
+   * A stream that is reset begins a new generation, which has a digest of its own. A tombstone of
+   * another kind holds the position at which it begins.
+   *
+   * The whole index can be rebuilt from the events, which happens when a file is missing or
+   * damaged.
+   */
+
+  /** How many files are merged at once. */
+  private static final int MERGED = 8;
+
+  /** How many parts may await flushing before appends stall. */
+  private static final int WAITING_MAX = 3;
+
+  /** The estimated size of a stream's entry in a map. */
+  static final int STREAM_BYTES = 128;
+
+  private static final String SUFFIX = ".index";
+  private static final String TEMPORARY = "index.temp";
+
+  private final Disk disk;
+  private final Path directory;
+  private final OpenFiles files;
+  private final int recentMax;
+  private final LongSupplier recentBytesMax;
+  private final Digest seed;
+
+  /** Held while a file is made. */
+  private final ReentrantLock fileLock = new ReentrantLock();
+
+  private final ReentrantLock partsLock = new ReentrantLock();
+
+  /** In order; the last is the one in memory that is added to. Changed under partsLock. */
+  private volatile List<IndexPart> parts;
+
+  /** The last part; accessed only by the thread that adds events. */
+  private MemoryIndex recent;
+
+  private volatile boolean hasTombstones;
+
+  /**
+   * Opens the existing files.
+   *
+   * @param logEnd the position after the last event; a file that extends beyond it is deleted
+   * @param recentMax how many events there may be in memory
+   * @param recentBytesMax how much memory they may take
+   */
+  public EventIndex(
+      Disk disk,
+      Path directory,
+      OpenFiles files,
+      RandomGenerator random,
+      long logEnd,
+      int recentMax,
+      LongSupplier recentBytesMax)
+      throws IOException {
+    this.disk = disk;
+    this.directory = directory;
+    this.files = files;
+    this.recentMax = recentMax;
+    this.recentBytesMax = recentBytesMax;
+    List<IndexPart> found = new ArrayList<>();
+    Digest sharedSeed = null;
+    long end = 0;
+    for (String name : names()) {
+      Path path = directory.resolve(name);
+      IndexFile file = open(path);
+      if (file != null && file.end() > logEnd) { // events are synced before their index
+        throw new LogDamageException(
+            name,
+            -1,
+            "The events from position %d on are missing. Restore them, or delete %s to go on without them"
+                .formatted(logEnd, path));
+      }
+      if (file != null
+          && file.first() == end
+          && (sharedSeed == null || sharedSeed.equals(file.seed()))) {
+        found.add(file);
+        hasTombstones = hasTombstones || file.hasTombstones();
+        end = file.end();
+        sharedSeed = file.seed();
+      } else {
+        files.forget(path);
+        disk.delete(path);
+      }
+    }
+    seed = sharedSeed != null ? sharedSeed : new Digest(random.nextLong(), random.nextLong());
+    recent = new MemoryIndex(end);
+    found.add(recent);
+    parts = List.copyOf(found);
+  }
+
+  /** The files by their first positions, the longest first. */
+  private List<String> names() throws IOException {
+    return disk.list(directory).stream()
+        .filter(name -> name.endsWith(SUFFIX))
+        .sorted(
+            Comparator.comparing((String name) -> name.substring(0, name.indexOf('-') + 1))
+                .thenComparing(Comparator.reverseOrder()))
+        .toList();
+  }
+
+  private @Nullable IndexFile open(Path path) throws IOException {
+    try {
+      return IndexFile.open(files, path, disk.size(path));
+    } catch (LogDamageException e) {
+      return null;
+    }
+  }
+
+  private Path path(long first, long end) {
+    return directory.resolve(EventSegment.digits(first) + "-" + EventSegment.digits(end) + SUFFIX);
+  }
+
+  public Digest seed() {
+    return seed;
+  }
+
+  /** The position after the last indexed event. */
+  public long end() {
+    return recent.end();
+  }
+
+  // ---- looking up
+
+  /** A stream's next version, which is the number of events it has had. */
+  public long nextVersion(Digest stream) throws IOException {
+    List<IndexPart> all = parts;
+    for (int i = all.size() - 1; i >= 0; i--) {
+      IndexPart.Versions found = all.get(i).find(stream);
+      if (found != null) {
+        return found.first() + found.count();
+      }
+    }
+    return 0;
+  }
+
+  /** The first version of a stream that is not deleted. */
+  public long deletedBefore(Digest stream) throws IOException {
+    return hasTombstones ? OpenFiles.read(() -> nextVersion(stream.ofTombstone())) : 0;
+  }
+
+  /** The position from which the records of a stream count: 0, or that after its last reset. */
+  public long generation(Digest name) throws IOException {
+    return deletedBefore(name.ofGenerations());
+  }
+
+  /** The digest under which a stream is indexed now, given that of its name. */
+  public Digest current(Digest name) throws IOException {
+    return name.ofGeneration(generation(name));
+  }
+
+  public boolean hasDeletions() {
+    return hasTombstones;
+  }
+
+  /**
+   * The positions of a stream's events.
+   *
+   * @param from the first version
+   * @param most the maximum count
+   * @param end the position to stop at
+   */
+  public long[] positions(Digest stream, long from, int most, long end) throws IOException {
+    List<IndexPart> all = parts;
+    ArrayDeque<IndexPart.Versions> found = new ArrayDeque<>();
+    for (int i = all.size() - 1; i >= 0; i--) {
+      IndexPart.Versions versions = all.get(i).find(stream);
+      if (versions != null) {
+        found.push(versions);
+        if (versions.first() <= from) {
+          break;
+        }
+      }
+    }
+    long[] positions = new long[0];
+    int n = 0;
+    for (IndexPart.Versions versions : found) {
+      int index = (int) Math.min(versions.count(), Math.max(0, from - versions.first()));
+      int count = Math.min(most - n, versions.count() - index);
+      if (count > 0) {
+        positions = java.util.Arrays.copyOf(positions, n + count);
+        versions.positions(index, positions, n, count);
+        n += count;
+      }
+    }
+    while (n > 0 && positions[n - 1] >= end) {
+      n--;
+    }
+    return java.util.Arrays.copyOf(positions, n);
+  }
+
+  /** Reads the event at a position; returns null if it has a different id. */
+  @FunctionalInterface
+  public interface IdReader {
+    @Nullable AppendResult read(long position) throws IOException;
+  }
+
+  /** Finds a stream's event by id; null if there is none. Only for the thread that adds events. */
+  public @Nullable AppendResult findId(Digest id, IdReader reader) throws IOException {
+    List<IndexPart> all = parts;
+    for (int i = all.size() - 1; i >= 0; i--) {
+      AppendResult found = null;
+      if (all.get(i) instanceof IndexFile file) {
+        long at = file.findId(id, -1);
+        while (at >= 0 && (found = reader.read(at)) == null) {
+          at = file.findId(id, at);
+        }
+      } else if (all.get(i) instanceof MemoryIndex part) {
+        found = part.findId(id);
+      }
+      if (found != null) {
+        return found;
+      }
+    }
+    return null;
+  }
+
+  // ---- adding events
+
+  /** The part that events are added to. For the thread that adds them. */
+  public MemoryIndex recent() {
+    return recent;
+  }
+
+  /** Records that a stream was deleted. For the thread that adds events. */
+  public void delete(Digest stream, long nextVersion) {
+    recent.delete(stream, nextVersion);
+    hasTombstones = true;
+  }
+
+  /**
+   * Records that all events before a position have been added and will not be rolled back.
+   *
+   * @return whether {@link #flush} should be called, by any thread
+   */
+  public boolean added(long end) {
+    recent.end(end);
+    boolean isFull =
+        end - recent.first() >= recentMax || recent.memory() >= recentBytesMax.getAsLong();
+    return isFull && next();
+  }
+
+  /** Starts a new in-memory part; returns false if the current one is empty. */
+  public boolean next() {
+    if (recent.end() == recent.first()) {
+      return false;
+    }
+    recent = recent.following();
+    partsLock.lock();
+    try {
+      List<IndexPart> changed = new ArrayList<>(parts);
+      changed.add(recent);
+      parts = List.copyOf(changed);
+    } finally {
+      partsLock.unlock();
+    }
+    return true;
+  }
+
+  /** Whether appends should wait until parts have become files. */
+  public boolean isBehind() {
+    List<IndexPart> all = parts;
+    return all.size() > WAITING_MAX && all.get(all.size() - 1 - WAITING_MAX) instanceof MemoryIndex;
+  }
+
+  // ---- files
+
+  /** Flushes the sealed parts, whose events are synced, to files. */
+  public void flush() throws IOException {
+    fileLock.lock();
+    try {
+      int i = 0;
+      while (i < parts.size() - 1) {
+        if (parts.get(i) instanceof MemoryIndex) {
+          replace(i, i + 1);
+          i = merge(i);
+        }
+        i++;
+      }
+    } finally {
+      fileLock.unlock();
+    }
+  }
+
+  /** Merges files while there are enough of one size; returns the new index of the last one. */
+  @GuardedBy("fileLock")
+  private int merge(int last) throws IOException {
+    int to = last;
+    while (true) {
+      int from = to;
+      while (from > 0 && level(parts.get(from - 1)) <= level(parts.get(to))) {
+        from--;
+      }
+      boolean isLong = parts.get(to).end() - parts.get(from).first() > Integer.MAX_VALUE;
+      if (to - from + 1 < MERGED || isLong) {
+        return to;
+      }
+      replace(from, to + 1);
+      to = from;
+    }
+  }
+
+  /** Files on the same level have roughly the same number of events. */
+  private int level(IndexPart part) {
+    int level = 0;
+    for (long n = part.end() - part.first(); n > recentMax; n /= MERGED) {
+      level++;
+    }
+    return level;
+  }
+
+  /** Merges parts into one file. */
+  @GuardedBy("fileLock")
+  private void replace(int from, int to) throws IOException {
+    List<IndexPart> old = parts.subList(from, to);
+    Path temporary = directory.resolve(TEMPORARY);
+    IndexWriter.write(old, seed, disk, temporary);
+    Path path = path(old.getFirst().first(), old.getLast().end());
+    disk.rename(temporary, path);
+    disk.syncDirectory(directory);
+    IndexFile made = open(path);
+    if (made == null) {
+      throw new NoSuchFileException(path.toString(), null, "the index can't be read back");
+    }
+    partsLock.lock();
+    try {
+      List<IndexPart> changed = new ArrayList<>(parts);
+      changed.subList(from, to).clear();
+      changed.add(from, made);
+      parts = List.copyOf(changed);
+    } finally {
+      partsLock.unlock();
+    }
+    for (IndexPart part : old) {
+      if (part instanceof IndexFile file) {
+        disk.delete(file.path());
+        files.forget(file.path());
+      }
+    }
+  }
+
+  /** The estimated size in memory, in bytes; for any thread. */
+  public long memory() {
+    return parts.stream().mapToLong(IndexPart::memory).sum();
+  }
+}

@@ -1,0 +1,111 @@
+package io.hydrion.module.event.index;
+
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.segment.Digest;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maps event ids to their locations. The hash table stores primitives, because this many objects
+ * would burden the garbage collector. Used by one thread at a time.
+ */
+final class IdTable {
+  /** An entry consists of the digest (two longs), the position and the version. */
+  private static final int WIDTH = 4;
+
+  /** Marks a removed entry. A free entry holds 0, and a used one holds its position + 1. */
+  private static final long REMOVED = -1;
+
+  private long[] entries;
+  private int mask;
+
+  /** How many entries are not free. */
+  private int used;
+
+  private int size;
+
+  /**
+   * @param expected the approximate number of ids
+   */
+  IdTable(int expected) {
+    int capacity = Integer.highestOneBit(Math.max(8, expected)) * 2;
+    entries = new long[WIDTH * capacity];
+    mask = capacity - 1;
+  }
+
+  int size() {
+    return size;
+  }
+
+  /** The index of an id's entry, or of the free one where it would be. */
+  private int indexOf(long high, long low) {
+    for (int i = (int) low & mask; ; i = i + 1 & mask) {
+      int at = WIDTH * i;
+      if (entries[at + 2] == 0 || (entries[at] == high && entries[at + 1] == low)) {
+        return at;
+      }
+    }
+  }
+
+  @Nullable AppendResult get(Digest id) {
+    int at = indexOf(id.high(), id.low());
+    long position = entries[at + 2] - 1;
+    return position < 0 ? null : new AppendResult(position, entries[at + 3], false);
+  }
+
+  void put(Digest id, AppendResult where) {
+    if (4 * used > 3 * mask) {
+      grow();
+    }
+    put(id.high(), id.low(), where.position() + 1, where.version());
+  }
+
+  private void put(long high, long low, long mark, long version) {
+    int at = indexOf(high, low);
+    used += entries[at + 2] == 0 ? 1 : 0;
+    size += entries[at + 2] <= 0 ? 1 : 0;
+    entries[at] = high;
+    entries[at + 1] = low;
+    entries[at + 2] = mark;
+    entries[at + 3] = version;
+  }
+
+  private void grow() {
+    long[] old = entries;
+    entries = new long[2 * old.length];
+    mask = 2 * mask + 1;
+    used = 0;
+    size = 0;
+    for (int at = 0; at < old.length; at += WIDTH) {
+      if (old[at + 2] > 0) {
+        put(old[at], old[at + 1], old[at + 2], old[at + 3]);
+      }
+    }
+  }
+
+  void remove(Digest id) {
+    int at = indexOf(id.high(), id.low());
+    if (entries[at + 2] > 0) {
+      entries[at + 2] = REMOVED;
+      size--;
+    }
+  }
+
+  /**
+   * All ids in order, each as its {@link Digest#idHash} with its position relative to {@code first}
+   * in the spare bits.
+   */
+  long[] sorted(long first) {
+    long[] sorted = new long[size];
+    int count = 0;
+    for (int at = 0; at < entries.length; at += WIDTH) {
+      long position = entries[at + 2] - 1;
+      if (position >= 0) {
+        assert position - first < 1L << Digest.SPARE_BITS;
+        sorted[count++] = Digest.idHash(entries[at]) | (position - first);
+      }
+    }
+    Arrays.sort(sorted);
+    return sorted;
+  }
+}

@@ -1,0 +1,73 @@
+package io.hydrion.module.event.segment;
+
+import io.hydrion.util.SeededHash;
+
+/**
+ * A 128-bit hash that identifies a stream, or an event id within a stream. The store keeps the seed
+ * secret, so nobody can craft colliding names; accidental collisions are negligible.
+ */
+public record Digest(long high, long low) implements Comparable<Digest> {
+  /** How many bits {@link #idHash} leaves free. */
+  public static final int SPARE_BITS = 18;
+
+  private static final long SNAPSHOT = 0x9e3779b97f4a7c15L;
+  private static final long TOMBSTONE = 0xc2b2ae3d27d4eb4fL;
+  private static final long GENERATION = 0x165667b19e3779f9L;
+  private static final long RETENTION = 0x27d4eb2f165667c5L;
+
+  public static Digest of(byte[] a, int off, int len, Digest seed) {
+    return new Digest(
+        SeededHash.of(a, off, len, seed.high), SeededHash.of(a, off, len, seed.low ^ SNAPSHOT));
+  }
+
+  /** The digest that identifies this stream's snapshots. */
+  public Digest ofSnapshots() {
+    return new Digest(high ^ SNAPSHOT, low);
+  }
+
+  /** The digest under which the index has this stream's tombstone. */
+  public Digest ofTombstone() {
+    return new Digest(high ^ TOMBSTONE, low);
+  }
+
+  /** The digest whose tombstone says where this stream's current generation begins. */
+  public Digest ofGenerations() {
+    return new Digest(high ^ GENERATION, low);
+  }
+
+  /** The digest of this stream's generation that begins at a position; the first begins at 0. */
+  public Digest ofGeneration(long first) {
+    return first == 0 ? this : new Digest(high ^ first * GENERATION, low ^ first);
+  }
+
+  /** The digest whose tombstone holds one of the numbers of this stream's retention. */
+  public Digest ofRetention(int field) {
+    return new Digest(high ^ (field + 1) * RETENTION, low);
+  }
+
+  /** The sort key for ids: the upper half, without the bits reserved for other data. */
+  public long idHash() {
+    return idHash(high);
+  }
+
+  public static long idHash(long high) {
+    return high & -1L << SPARE_BITS;
+  }
+
+  /** Written by hand because it is called for each event and the generated method is slower. */
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Digest that && high == that.high && low == that.low;
+  }
+
+  @Override
+  public int hashCode() {
+    return (int) (high ^ high >>> 32);
+  }
+
+  @Override
+  public int compareTo(Digest other) {
+    int order = Long.compare(high, other.high);
+    return order != 0 ? order : Long.compare(low, other.low);
+  }
+}

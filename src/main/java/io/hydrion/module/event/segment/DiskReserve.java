@@ -1,0 +1,140 @@
+package io.hydrion.module.event.segment;
+
+import io.hydrion.util.io.Disk;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A file that keeps room for getting out of a full disk: for deletions, and for rewriting the
+ * largest segment. Thread-safe.
+ */
+public final class DiskReserve implements Closeable {
+  private static final int CHUNK = 64 * 1024;
+
+  /** The room for deletions and retentions. */
+  private static final int SPARE = 1 << 20;
+
+  private final EventSegments segments;
+  private final Path file;
+  private final long spare;
+  private Disk.@Nullable Output out;
+  private long largest;
+
+  /** How many tasks are using the room. */
+  private int borrowers;
+
+  /** Begins empty: the room that an earlier process has kept is free until {@link #fill}. */
+  public DiskReserve(EventSegments segments, long segmentBytes) throws IOException {
+    this.segments = segments;
+    file = segments.directory().resolve("reserve");
+    spare = Math.min(SPARE, segmentBytes);
+    segments.disk().delete(file);
+    for (EventSegment segment : segments.list()) {
+      largest = Math.max(largest, segments.disk().size(segment.file()));
+    }
+  }
+
+  /**
+   * Takes all room that it needs, or as much as there is.
+   *
+   * @param activeBytes the size of the segment that is written to
+   * @return why it is not whole; null if it is
+   */
+  public synchronized @Nullable IOException fill(long activeBytes) {
+    largest = Math.max(largest, activeBytes);
+    if (borrowers > 0) {
+      return new IOException("the disk is full, and room is being made");
+    }
+    try {
+      grow();
+      return null;
+    } catch (IOException e) {
+      segments.health().writeFailed(e);
+      return e;
+    }
+  }
+
+  private void grow() throws IOException {
+    Disk.Output to = out;
+    if (to == null) {
+      segments.disk().delete(file);
+      to = segments.disk().create(file);
+      out = to;
+    }
+    byte[] chunk = null;
+    for (long size; (size = to.size()) < largest + spare; ) {
+      chunk = chunk == null ? noise((int) Math.min(CHUNK, spare)) : chunk;
+      try {
+        to.write(chunk, 0, chunk.length);
+      } catch (IOException e) {
+        cut(to, size);
+        throw e;
+      }
+    }
+  }
+
+  private void cut(Disk.Output to, long size) throws IOException {
+    try {
+      to.truncate(size);
+    } catch (IOException e) {
+      close(); // the next attempt begins anew
+    }
+  }
+
+  /** Zeros would take no room on a file system that compresses. */
+  private static byte[] noise(int length) {
+    byte[] bytes = new byte[length];
+    long state = 1;
+    for (int i = 0; i < length; i++) {
+      state = state * 6364136223846793005L + 1;
+      bytes[i] = (byte) (state >>> 56);
+    }
+    return bytes;
+  }
+
+  /** Writes something that helps to free the disk; a failure must leave nothing behind. */
+  @FunctionalInterface
+  public interface Task<T> {
+    T run() throws IOException;
+  }
+
+  /** Runs a task, and if that fails, once more with the room of the reserve. */
+  public <T> T lendTo(Task<T> task) throws IOException {
+    try {
+      return task.run();
+    } catch (IOException e) {
+      if (DiskHealth.isDamage(e)) {
+        throw e;
+      }
+    }
+    try {
+      release();
+      return task.run();
+    } finally {
+      takeBack();
+    }
+  }
+
+  private synchronized void release() throws IOException {
+    borrowers++;
+    close();
+    segments.disk().delete(file);
+  }
+
+  private synchronized void takeBack() {
+    borrowers--;
+    var unused = fill(0);
+  }
+
+  /** Leaves the file, so that nobody takes its room before the next start. */
+  @Override
+  public synchronized void close() throws IOException {
+    Disk.Output open = out;
+    out = null;
+    if (open != null) {
+      open.close();
+    }
+  }
+}

@@ -1,0 +1,208 @@
+package io.hydrion.module.event.segment;
+
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.segment.EventRecord.Content;
+import io.hydrion.module.event.segment.EventRecord.Kind;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.Printable;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Checks the files of a store that is not open, and rewrites the damaged ones with all their whole
+ * records. A lost event that a later record of its stream reveals is replaced by an erased one, so
+ * that versions have no holes.
+ */
+public final class EventRepair implements Closeable {
+  /** The stream of a record that only keeps lost positions at the end from being used again. */
+  private static final byte[] FILLER = Bytes.of("$repair");
+
+  private static final int COPY_BYTES = 64 * 1024;
+
+  /** What a stream has had so far. */
+  private record Progress(long nextVersion, long lastPosition) {}
+
+  private final Disk disk;
+  private final OpenFiles files;
+  private final EventSegments segments;
+  private final Consumer<String> report;
+  private final List<EventSegment> damaged = new ArrayList<>();
+
+  /** The first position of each range that is lost and not replaced, by the one after it. */
+  private final NavigableMap<Long, Long> lost = new TreeMap<>();
+
+  private final NavigableMap<Long, EventRecord> replacements = new TreeMap<>();
+  private long end;
+
+  /**
+   * @param disk on which a torn end is cut off, as when the store is opened
+   * @param report gets lines for the administrator
+   */
+  public EventRepair(Disk disk, Path directory, Consumer<String> report) {
+    this.disk = disk;
+    this.report = report;
+    files = new OpenFiles(disk);
+    segments = new EventSegments(disk, directory, files);
+    segments.health().expectDamage();
+  }
+
+  /**
+   * Reads all segments; returns whether they are valid.
+   *
+   * @throws LogDamageException for damage that can't be repaired
+   */
+  public boolean check() throws IOException {
+    end = segments.open();
+    for (EventSegment segment : segments.list()) {
+      long offset = segments.findDamage(segment);
+      if (offset >= 0) {
+        damaged.add(segment);
+        report.accept("File " + segment.file().getFileName() + ", offset " + offset);
+      }
+    }
+    if (damaged.isEmpty()) {
+      report.accept("All " + segments.list().size() + " files are valid, up to position " + end);
+    } else {
+      findLosses();
+    }
+    return damaged.isEmpty();
+  }
+
+  private void findLosses() throws IOException {
+    Map<String, Progress> streams = new HashMap<>();
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(0);
+    while (true) {
+      long from = cursor.position();
+      try {
+        if (!cursor.next()) {
+          break;
+        }
+      } catch (LogDamageException e) {
+        lost.put(cursor.position(), from);
+        report.accept(
+            "Any records at positions " + from + " to " + (cursor.position() - 1) + " are lost");
+        continue;
+      }
+      follow(cursor.record(), streams);
+    }
+    if (!lost.isEmpty()) {
+      report.accept(
+          "A lost record may be a deletion or a retention. Then deleted or expired events come"
+              + " back: repeat EVENT.DELETE and EVENT.RETAIN after the repair.");
+    }
+    if (lost.containsKey(end) && !replacements.containsKey(end - 1)) {
+      replace(end - 1, Kind.NO_SNAPSHOT, FILLER, 0);
+    }
+  }
+
+  /** Replaces the events that a record shows to be missing in its stream. */
+  private void follow(EventRecord record, Map<String, Progress> streams) throws IOException {
+    String name = record.streamName();
+    Progress known = streams.getOrDefault(name, new Progress(0, -1));
+    boolean isEvent = record.kind() == Kind.EVENT || record.kind() == Kind.ERASED;
+    long needed =
+        switch (record.kind()) {
+          case EVENT, ERASED, DELETION -> record.version();
+          case SNAPSHOT -> Math.max(known.nextVersion, record.version() + 1);
+          case NO_SNAPSHOT, RESET, RETENTION -> known.nextVersion;
+        };
+    long position = known.lastPosition;
+    for (long version = known.nextVersion; version != needed; version++) {
+      Map.Entry<Long, Long> range = lost.higherEntry(position + 1);
+      if (range == null || version > needed) {
+        throw new LogDamageException("", -1, "The versions of " + shown(name) + " do not fit");
+      }
+      position = range.getValue();
+      if (position + 1 == range.getKey()) {
+        lost.remove(range.getKey());
+      } else {
+        lost.put(range.getKey(), position + 1);
+      }
+      replace(position, Kind.ERASED, record.streamBytes(), version);
+      report.accept("Version " + version + " of " + shown(name) + " is lost");
+    }
+    long next = record.kind() == Kind.RESET ? 0 : needed + (isEvent ? 1 : 0);
+    streams.put(name, new Progress(next, record.position()));
+  }
+
+  private static String shown(String stream) {
+    return "the stream " + Printable.abbreviate(stream.replaceAll("\\p{Cc}", "?"), 100);
+  }
+
+  private void replace(long position, Kind kind, byte[] stream, long version) throws IOException {
+    Content content = new Content(stream, Bytes.EMPTY);
+    byte[] bytes = new byte[content.size()];
+    EventRecord.put(bytes, 0, kind, new AppendResult(position, version, false), 0, content, false);
+    EventRecord record = new EventRecord();
+    record.read(bytes, 0, bytes.length);
+    replacements.put(position, record);
+  }
+
+  /** Rewrites the files that {@link #check} has found damaged, and keeps copies of them. */
+  public void repair() throws IOException {
+    for (String name : disk.list(segments.directory())) {
+      if (name.endsWith(".index")) { // they know the lost events
+        disk.delete(segments.directory().resolve(name));
+      }
+    }
+    for (EventSegment old : damaged) {
+      Path copy = old.file().resolveSibling(old.file().getFileName() + ".damaged");
+      copy(old.file(), copy);
+      segments.replace(old, rewrite(old));
+      report.accept("Rewrote " + old.file() + "; the original is " + copy.getFileName());
+    }
+    disk.syncDirectory(segments.directory());
+  }
+
+  private void copy(Path from, Path to) throws IOException {
+    disk.delete(to);
+    try (Disk.Input in = disk.open(from);
+        Disk.Output out = disk.create(to)) {
+      byte[] buffer = new byte[COPY_BYTES];
+      for (int n; (n = in.read(buffer, 0, buffer.length)) >= 0; ) {
+        out.write(buffer, 0, n);
+      }
+      out.sync();
+    }
+    disk.syncDirectory(segments.directory());
+  }
+
+  private EventSegment rewrite(EventSegment old) throws IOException {
+    EventSegment following = segments.after(old);
+    long to = following == null ? end : following.first();
+    SegmentRewrite rewrite = new SegmentRewrite(segments, old);
+    try (rewrite) {
+      RecordCursor cursor = new RecordCursor(segments, to);
+      cursor.seek(old.first());
+      for (long from = old.first(); from < to; from = cursor.position()) {
+        boolean hasMore = cursor.nextWhole();
+        for (EventRecord each :
+            replacements.subMap(from, hasMore ? cursor.position() : to).values()) {
+          rewrite.add(each, false);
+        }
+        if (!hasMore) {
+          break;
+        }
+        rewrite.add(cursor.record(), false);
+      }
+      rewrite.finish(to);
+    }
+    return rewrite.install();
+  }
+
+  @Override
+  public void close() {
+    files.close();
+  }
+}

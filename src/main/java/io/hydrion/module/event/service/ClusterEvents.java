@@ -1,0 +1,226 @@
+package io.hydrion.module.event.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.MigratingStreams;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.AppendException.Reason;
+import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.StorePeers;
+import io.hydrion.module.event.store.StoreReplication;
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Connects the event store with the cluster: a stream lives where its slot lives. Thread-safe. */
+public final class ClusterEvents implements StorePeers, MigratingStreams {
+  /** How often subscribers look for events on other nodes. */
+  public static final long POLL_MILLIS = 100;
+
+  private static final long ANSWER_MILLIS = 15_000;
+
+  private final EventService events;
+  private final Supplier<@Nullable SlotMigrations> migrations;
+  private final Cluster cluster;
+
+  /** The slots of the streams before {@link #scanned}. Guarded by this. */
+  private final BitSet used = new BitSet();
+
+  private long scanned;
+
+  /** The store that has been scanned: a copy from a primary replaces it. */
+  private @Nullable EventStore scannedStore;
+
+  public ClusterEvents(
+      EventService events, Supplier<@Nullable SlotMigrations> migrations, Cluster cluster) {
+    this.events = events;
+    this.migrations = migrations;
+    this.cluster = cluster;
+  }
+
+  @Override
+  public int slot(byte[] stream) {
+    return Slots.of(stream, 0, stream.length);
+  }
+
+  public void poll() {
+    EventStore store = events.ifOpen();
+    if (store != null) {
+      new StoreReplication(store).poll();
+    }
+  }
+
+  // ---- for the store
+
+  @Override
+  public boolean owns(byte[] stream) {
+    TopologyView view = cluster.view();
+    return view.isSelf(view.topology().owner(slot(stream)));
+  }
+
+  @Override
+  public boolean serves(byte[] stream) {
+    return cluster.serves(slot(stream));
+  }
+
+  @Override
+  public long layout() {
+    return cluster.view().topology().ownersHash();
+  }
+
+  @Override
+  public CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question) {
+    Node owner = cluster.view().topology().owner(slot(stream));
+    if (owner == null || !cluster.isUp()) {
+      throw down();
+    }
+    return ask(owner.id(), question);
+  }
+
+  @Override
+  public List<CompletableFuture<byte[]>> askAll(byte[] question) {
+    if (!cluster.isUp()) {
+      throw down();
+    }
+    return owners().stream().map(owner -> ask(owner, question)).toList();
+  }
+
+  @Override
+  public BitSet servedSlots() {
+    BitSet slots = new BitSet();
+    TopologyView view = cluster.view();
+    if (cluster.isUp()) {
+      view.topology().slots(cluster.id()).stream()
+          .filter(slot -> !view.isHeld(slot))
+          .forEach(slots::set);
+    }
+    return slots;
+  }
+
+  @Override
+  public String name() {
+    return cluster.id();
+  }
+
+  @Override
+  public List<String> owners() {
+    Topology topology = cluster.view().topology();
+    return topology.nodes().stream().map(Node::id).filter(topology::hasSlots).toList();
+  }
+
+  private static AppendException down() {
+    return new AppendException(Reason.BUSY, "the cluster is down; try again", -1);
+  }
+
+  @Override
+  public CompletableFuture<byte[]> ask(String node, byte[] question) {
+    return node.equals(cluster.id())
+        ? answer(question)
+        : Objects.requireNonNull(migrations.get()).askStreams(node, question, ANSWER_MILLIS);
+  }
+
+  // ---- for moves of slots
+
+  @Override
+  public CompletableFuture<byte[]> answer(byte[] question) {
+    return events.call(store -> new StoreReplication(store).answer(question, events.readMemory()));
+  }
+
+  @Override
+  public @Nullable String problem() {
+    if (events.isDamaged()) {
+      return "has damaged events, which can't be read, moved or copied. " + DiskHealth.REMEDY;
+    }
+    return events.isWritable()
+        ? null
+        : "cannot write events; its log says why. If its disk is full, make room, or use"
+            + " EVENT.DELETE or EVENT.RETAIN and then EVENT.SCAVENGE.";
+  }
+
+  @Override
+  public void awaitAppends() {
+    EventStore store = events.ifOpen();
+    if (store != null) {
+      new StoreReplication(store).awaitEnd();
+    }
+  }
+
+  @Override
+  public long export(BitSet slots, long from, Sink to) throws IOException {
+    return scan(from, stream -> slots.get(slot(stream)), to);
+  }
+
+  @Override
+  public synchronized boolean hasAny(int slot) throws IOException {
+    EventStore store = events.ifOpen();
+    if (store != scannedStore) {
+      scannedStore = store;
+      scanned = 0;
+      used.clear();
+    }
+    scanned = findSlots(scanned, used);
+    return used.get(slot);
+  }
+
+  @Override
+  public BitSet slots() throws IOException {
+    BitSet slots = new BitSet();
+    long unused = findSlots(0, slots);
+    return slots;
+  }
+
+  private long findSlots(long from, BitSet found) throws IOException {
+    return scan(
+        from,
+        stream -> {
+          found.set(slot(stream));
+          return false;
+        },
+        records -> {});
+  }
+
+  @Override
+  public void drop(BitSet slots, IntPredicate mayDrop) throws IOException {
+    StoreReplication store = new StoreReplication(events.store());
+    try {
+      long unused =
+          export(slots, 0, records -> store.reset(records, stream -> mayDrop.test(slot(stream))));
+    } catch (AppendException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private long scan(long from, Predicate<byte[]> streams, Sink to) throws IOException {
+    if (!events.exists()) {
+      return from;
+    }
+    EventStore store = events.store();
+    long end = new StoreReplication(store).awaitEnd();
+    long next = from;
+    while (next < end) {
+      StoreReplication.Records records =
+          new StoreReplication(store).export(next, streams, events.readMemory());
+      if (records.bytes().length > 0) {
+        to.accept(records.bytes());
+      }
+      next = records.next() > next ? records.next() : end;
+    }
+    return next;
+  }
+
+  @Override
+  public void receive(byte[] records) throws IOException {
+    new StoreReplication(events.store()).adopt(records);
+  }
+}

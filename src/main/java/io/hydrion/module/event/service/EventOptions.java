@@ -1,0 +1,167 @@
+package io.hydrion.module.event.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The options of EVENT.* commands, as they are unless they are given. */
+public final class EventOptions {
+  static final List<String> CONDITION = List.of("nx", "xx", "version");
+  static final List<String> APPEND =
+      List.of("id", "type", "metadata", "event", "nx", "xx", "version");
+  static final List<String> READ = List.of("from", "count", "withdeleted", "rev", "type", "prefix");
+  static final List<String> SUBSCRIBE = List.of("from", "type", "prefix", "cluster");
+  static final List<String> RETAIN = List.of("maxcount", "maxage");
+
+  /** The options without an operand. */
+  private static final Set<String> FLAGS = Set.of("nx", "xx", "withdeleted", "rev", "cluster");
+
+  private static final int COUNT = 1000;
+
+  /** The events before the one that is being read. */
+  private final List<NewEvent> events = new ArrayList<>();
+
+  private int dataAt;
+  private String id = "";
+
+  private String metadata = "";
+  long expected = EventStore.ANY_VERSION;
+  int count = COUNT;
+  long maxCount;
+  long maxAge;
+
+  /** The index of the operand of FROM; 0 without it. */
+  private int fromAt;
+
+  private boolean includesDeleted;
+  private boolean isBackward;
+  private boolean isOfCluster;
+  private final List<String> types = new ArrayList<>();
+  private String prefix = "";
+  private boolean hasCondition;
+
+  private EventOptions() {}
+
+  /**
+   * Parses the arguments from a position on.
+   *
+   * @param allowed the command's options, in lower case
+   */
+  static EventOptions parse(Request request, int at, List<String> allowed) {
+    EventOptions options = new EventOptions();
+    options.dataAt = at - 1;
+    for (int i = at; i < request.argc(); i++) {
+      int option = i;
+      String name =
+          allowed.stream().filter(word -> request.is(option, word)).findFirst().orElse("");
+      boolean isAlone = FLAGS.contains(name);
+      if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
+        throw new CommandError(Errors.SYNTAX);
+      }
+      String error = options.set(request, name, i);
+      if (error != null) {
+        throw new CommandError(error);
+      }
+    }
+    return options;
+  }
+
+  /** Whether a subscription is only for what will be appended. */
+  boolean isNewOnly(Request request) {
+    return fromAt > 0 && request.is(fromAt, "$");
+  }
+
+  /** What a read or a subscription selects of a stream, or of all (null). */
+  Selection selection(Request request, @Nullable String stream, boolean isLive) {
+    long from = isBackward ? Selection.END : 0;
+    String clusterFrom = null;
+    if (isOfCluster) {
+      clusterFrom = fromAt == 0 ? "0" : Objects.requireNonNullElse(request.utf8(fromAt), "");
+    } else if (fromAt > 0 && !(isLive && isNewOnly(request))) {
+      from = request.integer(fromAt);
+      if (from < (isBackward ? -1 : 0)) {
+        throw new CommandError(Errors.NOT_INTEGER);
+      }
+    }
+    try {
+      return new Selection(
+          stream, from, includesDeleted, isBackward, Set.copyOf(types), prefix, clusterFrom);
+    } catch (IllegalArgumentException e) {
+      throw new CommandError("ERR " + e.getMessage());
+    }
+  }
+
+  /** Ends the event of an append that is being read, and returns all so far. */
+  List<NewEvent> endEvent(Request request) {
+    events.add(
+        new NewEvent(id, types.isEmpty() ? "" : types.getLast(), request.copy(dataAt), metadata));
+    id = "";
+    types.clear();
+    metadata = "";
+    return events;
+  }
+
+  /** Takes an option whose operand is at a position; returns what is wrong with it. */
+  private @Nullable String set(Request request, String name, int i) {
+    switch (name) {
+      case "nx", "xx", "version" -> {
+        if (hasCondition) {
+          return Errors.SYNTAX;
+        }
+        hasCondition = true;
+        if (name.equals("version")
+            && (!request.isLong(i) || request.longAt(i) < EventStore.STREAM_EXISTS)) {
+          return Errors.NOT_INTEGER;
+        }
+        expected =
+            switch (name) {
+              case "nx" -> EventStore.NO_STREAM;
+              case "xx" -> EventStore.STREAM_EXISTS;
+              default -> request.longAt(i);
+            };
+      }
+      case "from" -> fromAt = i;
+      case "rev" -> isBackward = true;
+      case "cluster" -> isOfCluster = true;
+      case "maxcount" -> maxCount = request.integer(i);
+      case "maxage" -> maxAge = request.integer(i);
+      case "count" -> {
+        if (!request.isLong(i) || request.longAt(i) < 1) {
+          return Errors.NOT_POSITIVE;
+        }
+        count = (int) Math.min(request.longAt(i), Integer.MAX_VALUE);
+      }
+      case "event" -> {
+        if (endEvent(request).size() >= NewEvent.COUNT_MAX) {
+          return "ERR an append has 1 to " + NewEvent.COUNT_MAX + " events";
+        }
+        dataAt = i;
+      }
+      case "withdeleted" -> includesDeleted = true;
+      default -> {
+        String text = request.utf8(i);
+        if (text == null) {
+          return NOT_UTF_8;
+        }
+        switch (name) {
+          case "id" -> id = text;
+          case "prefix" -> prefix = text;
+          case "type" -> types.add(text);
+          default -> metadata = text;
+        }
+      }
+    }
+    return null;
+  }
+
+  /** Texts are the same for all who use the store, by whichever protocol. */
+  static final String NOT_UTF_8 = "ERR names of streams, IDs, types and metadata must be UTF-8";
+}

@@ -1,0 +1,294 @@
+package io.hydrion.module.event.service;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.AppendException.Reason;
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.module.event.segment.EventCopies;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.StoreReplication;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.protocol.Errors;
+import io.hydrion.replication.ReplicatedState;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Replicates the event store. Thread-safe, except as noted in {@link ReplicatedState}.
+ *
+ * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
+ * position (u64, little-endian) up to which the replica has everything, followed by zero or more
+ * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are
+ * sent as notes named {@value #AUX_FIELD}.
+ */
+public final class EventReplication implements ReplicatedState {
+  private static final Logger LOG = LogManager.getLogger(EventReplication.class);
+
+  public static final String AUX_FIELD = "hydrion-events";
+  private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
+
+  private final EventService events;
+  private final Journal journal;
+  private final Replication replication;
+  private final Pause pause;
+
+  /** The position after the last propagated record. */
+  @GuardedBy("this")
+  private long told;
+
+  /** Whether the copy from the primary includes its events. */
+  private boolean hasNotes;
+
+  /** The events received so far; null if there are none. */
+  private @Nullable EventStore copy;
+
+  EventReplication(EventService events, Journal journal, Replication replication, Pause pause) {
+    this.events = events;
+    this.journal = journal;
+    this.replication = replication;
+    this.pause = pause;
+  }
+
+  /** Called with a store that has just been opened, before anybody else uses it. */
+  synchronized void opened(EventStore store) {
+    told = store.end();
+    StoreReplication hooks = new StoreReplication(store);
+    hooks.refuse(this::refusal);
+    hooks.setListener(this::propagate);
+    hooks.confirm(this::confirm);
+  }
+
+  private @Nullable AppendException refusal() {
+    if (replication.link() != null) {
+      return new AppendException(
+          Reason.READ_ONLY, "You can't write against a read only replica.", -1);
+    }
+    if (replication.lacksReplicas()) {
+      return new AppendException(Reason.NO_REPLICAS, Errors.NO_REPLICAS, -1);
+    }
+    return pause.mode() == Pause.Mode.OFF
+        ? null
+        : new AppendException(Reason.BUSY, "writes are paused; try again", -1);
+  }
+
+  // ---- as a primary
+
+  /**
+   * Makes a write wait for replicas if the settings require it. Duplicates wait too, since they are
+   * retries.
+   */
+  private CompletableFuture<AppendResult> confirm(CompletableFuture<AppendResult> written) {
+    return replication.ackTracker().isWanted() ? written.thenCompose(this::whenConfirmed) : written;
+  }
+
+  private CompletableFuture<AppendResult> whenConfirmed(AppendResult where) {
+    CompletableFuture<AppendResult> result = new CompletableFuture<>();
+    replication
+        .ackTracker()
+        .awaitEvents(
+            journal.changedOffset(),
+            isConfirmed -> {
+              if (isConfirmed && replication.link() == null) {
+                result.complete(where);
+              } else {
+                result.completeExceptionally(
+                    new AppendException(Reason.UNCONFIRMED, PendingReplies.ERROR, -1));
+              }
+            });
+    return result;
+  }
+
+  private synchronized void propagate(long end, byte[] a, int off, int len) {
+    if (journal.hasReaders() && replication.link() == null && replication.replicas().takeEvents()) {
+      int size = Long.BYTES + len;
+      int digits = Bytes.decimalLength(size);
+      byte[] command;
+      try {
+        command = EventCopies.newBytes(COMMAND.length + digits + 2 + size + 2);
+      } catch (AppendException e) {
+        LOG.warn("The heap has no room to pass events on. The replicas will ask for a full sync.");
+        told = end;
+        sendHeartbeat();
+        return;
+      }
+      System.arraycopy(COMMAND, 0, command, 0, COMMAND.length);
+      int at = Bytes.putDecimal(command, COMMAND.length, size);
+      at = putLineEnd(command, at);
+      Bytes.putLong(command, at, told);
+      System.arraycopy(a, off, command, at + Long.BYTES, len);
+      int unused = putLineEnd(command, at + size);
+      journal.notifyChange(command);
+    }
+    told = end;
+  }
+
+  private static int putLineEnd(byte[] a, int at) {
+    a[at] = '\r';
+    a[at + 1] = '\n';
+    return at + 2;
+  }
+
+  @Override
+  public long end() throws IOException {
+    return events.exists() ? events.store().end() : 0;
+  }
+
+  /** Whether the stream has got as far as this position. Does not wait for the store to open. */
+  public synchronized boolean hasReached(long position) {
+    return position <= told;
+  }
+
+  @Override
+  public void notifyEnd() {
+    if (replication.link() == null && events.exists()) {
+      var unused = events.whenOpen().thenRun(this::sendHeartbeat);
+    }
+  }
+
+  private synchronized void sendHeartbeat() {
+    propagate(told, Bytes.EMPTY, 0, 0);
+  }
+
+  @Override
+  public @Nullable String copyError() {
+    return events.ifOpen() instanceof EventStore store
+            && new StoreReplication(store).loss() instanceof IOException loss
+        ? "IOERR %s. %s"
+            .formatted(
+                Printable.withoutDirectories(String.valueOf(loss.getMessage())), DiskHealth.REMEDY)
+        : null;
+  }
+
+  @Override
+  public void write(AuxFields to) throws IOException {
+    to.add(AUX_FIELD, Bytes.EMPTY); // there may be no events: then the replica has none either
+    if (events.exists()) {
+      write(events.store(), 0, to);
+    }
+  }
+
+  private void write(EventStore store, long first, AuxFields to) throws IOException {
+    long end = store.end();
+    for (long from = first; from < end; ) {
+      StoreReplication.Records records =
+          new StoreReplication(store).records(from, events.readMemory());
+      to.add(AUX_FIELD, records.bytes());
+      from = records.bytes().length == 0 ? end : records.next();
+    }
+  }
+
+  // ---- as a replica
+
+  /**
+   * Appends records received from the primary.
+   *
+   * @throws IOException when that is not possible now; the primary must be asked for it again
+   */
+  public void applyRecords(byte[] a, int off, int len) throws IOException {
+    long position = len < Long.BYTES ? -1 : Bytes.getLong(a, off);
+    if (position < 0) {
+      throw new IOException("the primary has sent no events");
+    }
+    if (position == 0 && len == Long.BYTES) {
+      return;
+    }
+    EventStore store = events.store();
+    try {
+      if (store.end() < position) {
+        throw new AppendException(
+            Reason.DIVERGED, "events from " + store.end() + " to " + position + " are missing", -1);
+      }
+      new StoreReplication(store).applyRecords(a, off + Long.BYTES, len - Long.BYTES, true);
+    } catch (AppendException e) {
+      if (e.reason() == Reason.DIVERGED) {
+        LOG.warn(
+            "The events are not those of the primary, which has to send all: {}", e.toString());
+        replication.requireFullSync();
+      }
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  @Override
+  public void receive(String name, byte[] a, int off, int len) {
+    if (!name.equals(AUX_FIELD)) {
+      return;
+    }
+    hasNotes = true;
+    if (len == 0) {
+      return;
+    }
+    try {
+      EventStore to = copy;
+      if (to == null) {
+        to = events.newCopy();
+        copy = to;
+      }
+      new StoreReplication(to).applyRecords(a, off, len, true);
+    } catch (AppendException e) {
+      throw new UncheckedIOException(new IOException(e.getMessage(), e));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public @Nullable Surplus surplus(BooleanSupplier isAborted) throws IOException {
+    if (!hasNotes || !events.exists()) {
+      return null;
+    }
+    EventStore own = events.store();
+    long first = new StoreReplication(own).firstLackingIn(copy, isAborted);
+    return first < 0
+        ? null
+        : to ->
+            write(
+                own,
+                first,
+                (name, value) -> {
+                  if (isAborted.getAsBoolean()) {
+                    throw new IOException("aborted");
+                  }
+                  to.add(name, value);
+                });
+  }
+
+  @Override
+  public void replace() throws IOException {
+    EventStore made = copy;
+    if (made != null) {
+      made.close();
+      copy = null;
+    }
+    if (made != null || (hasNotes && events.exists())) {
+      events.useCopy();
+    }
+  }
+
+  @Override
+  public void drop() {
+    hasNotes = false;
+    EventStore made = copy;
+    if (made != null) {
+      copy = null;
+      try {
+        made.close();
+        events.dropCopy();
+      } catch (IOException e) {
+        LOG.warn("A copy of the primary's events is left over: {}", e.toString());
+      }
+    }
+    events.setCopying(false);
+  }
+}

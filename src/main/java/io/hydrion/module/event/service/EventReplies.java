@@ -1,0 +1,95 @@
+package io.hydrion.module.event.service;
+
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.event.Event;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/** Events, and messages about them, in RESP. */
+public final class EventReplies {
+  private EventReplies() {}
+
+  /** An event, as a map. */
+  public static void event(RespWriter out, Event event) {
+    if (event.isCheckpoint()) {
+      out.map(1);
+      out.bulk("checkpoint");
+      out.bulk(event.checkpoint());
+      return;
+    }
+    boolean hasMetadata = !event.metadata().isEmpty();
+    boolean isNotice = event.isDeletion() || event.isTruncation();
+    out.map(7 + (hasMetadata ? 1 : 0) + (isNotice ? 1 : 0));
+    out.bulk("position");
+    out.integer(event.position());
+    out.bulk("stream");
+    out.bulk(Bytes.utf8(event.stream()));
+    out.bulk("version");
+    out.integer(event.version());
+    out.bulk("id");
+    out.bulk(Bytes.utf8(event.id()));
+    out.bulk("type");
+    out.bulk(Bytes.utf8(event.type()));
+    out.bulk("time");
+    out.integer(event.timeMillis());
+    if (hasMetadata) {
+      out.bulk("metadata");
+      out.bulk(Bytes.utf8(event.metadata()));
+    }
+    out.bulk("data");
+    out.bulk(event.data());
+    if (isNotice) {
+      out.bulk(event.isDeletion() ? "deleted" : "truncated");
+      out.integer(1);
+    }
+  }
+
+  /**
+   * An event that is pushed to a subscriber.
+   *
+   * @param stream what it has subscribed to; null: all events
+   */
+  static void message(RespWriter out, @Nullable String stream, Event event) {
+    out.push(3);
+    out.bulk(event.isCheckpoint() ? "checkpoint" : "event");
+    name(out, stream);
+    if (event.isCheckpoint()) {
+      out.bulk(event.checkpoint());
+    } else {
+      event(out, event);
+    }
+  }
+
+  /** Tells a subscriber why its subscription ends. */
+  static void error(RespWriter out, @Nullable String stream, String error) {
+    out.push(3);
+    out.bulk("event.error");
+    name(out, stream);
+    out.bulk(Bytes.utf8(error));
+  }
+
+  /**
+   * Tells a client that a subscription has begun or ended, and how many it has now.
+   *
+   * @param what the command in lower case
+   */
+  public static void confirmation(
+      RespWriter out, String what, @Nullable String stream, Session session) {
+    boolean muted = out.isMuted();
+    out.setMuted(false); // as for channels
+    out.push(3);
+    out.bulk(what);
+    name(out, stream);
+    out.integer(session.subscriptions().eventSubscriptions());
+    out.setMuted(muted);
+  }
+
+  private static void name(RespWriter out, @Nullable String stream) {
+    if (stream == null) {
+      out.nil();
+    } else {
+      out.bulk(Bytes.utf8(stream));
+    }
+  }
+}

@@ -1,0 +1,415 @@
+package io.hydrion.module.event.service;
+
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.EVENTS_DIRNAME;
+import static io.hydrion.config.Directives.EVENTS_DURABILITY;
+import static io.hydrion.config.Directives.EVENTS_SYNC_BYTES;
+import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.session.ClientMemory;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.module.event.segment.EventSegments;
+import io.hydrion.module.event.store.EventStore;
+import io.hydrion.module.event.store.EventStores;
+import io.hydrion.module.event.store.ReadMemory;
+import io.hydrion.module.event.store.StorePeers;
+import io.hydrion.module.event.store.StoreReplication;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.time.Clock;
+import io.hydrion.util.time.LogThrottle;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The server's event store, opened on first use, so that it costs nothing until then. Thread-safe.
+ */
+public final class EventService implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(EventService.class);
+
+  /** How often {@link #retryOpen} is to be called. */
+  public static final long RETRY_MILLIS = 5000;
+
+  private final Settings settings;
+  private final Clock clock;
+  private final EventSubscriptions subscriptions;
+  private final ReadMemory readMemory;
+  private final LongSupplier recentBytesMax;
+  private final LogThrottle warnings;
+  private final Disk disk;
+  private final EventReplication replication;
+
+  /** Not a monitor: a virtual thread waits here without keeping others from running. */
+  private final ReentrantLock lock = new ReentrantLock();
+
+  private volatile @Nullable EventStore store;
+  private volatile @Nullable StorePeers peers;
+  private volatile @Nullable IOException openFailure;
+
+  /** What the directory showed at the start; it counts until the store is opened. */
+  private volatile boolean wasDamaged;
+
+  private boolean isClosed;
+
+  /** Whether a copy of the primary's store is being built or installed. */
+  private boolean isCopying;
+
+  public EventService(
+      Settings settings,
+      Clock clock,
+      Journal journal,
+      Replication of,
+      Pause pause,
+      Disk serverDisk,
+      ReadMemory readMemory,
+      ClientMemory clients,
+      MemoryBudget budget) {
+    // The store renames whole directories, so it needs the real file system.
+    disk =
+        serverDisk instanceof EncryptedDisk encrypted
+            ? new EncryptedDisk(new FileDisk(), encrypted.keys())
+            : new FileDisk();
+    this.settings = settings;
+    this.clock = clock;
+    this.readMemory = readMemory;
+    recentBytesMax = () -> budget.smallShare() / 2; // one part fills while another is written
+    warnings = new LogThrottle(clock);
+    subscriptions = new EventSubscriptions(readMemory, clients);
+    replication = new EventReplication(this, journal, of, pause);
+    of.setReplicatedState(replication);
+    checkDirectory();
+  }
+
+  /** Finds the faults that have outlasted a restart, without opening the store. */
+  private void checkDirectory() {
+    Path directory = directory("");
+    try {
+      if (Files.isDirectory(directory)) {
+        wasDamaged = EventSegments.hasMarks(disk, directory);
+        if (directory.toFile().getUsableSpace() < DiskHealth.PROBE_BYTES) {
+          openFailure = new IOException("the disk is full");
+        }
+      }
+    } catch (IOException e) {
+      openFailure = e;
+    }
+  }
+
+  /** What bounds the reads of clients and of other nodes. */
+  public ReadMemory readMemory() {
+    return readMemory;
+  }
+
+  /** How it is replicated. */
+  public EventReplication replication() {
+    return replication;
+  }
+
+  /**
+   * The store. The first call opens it, which takes seconds when there are many events.
+   *
+   * @throws IOException when it can't be opened; the next call tries again
+   */
+  public EventStore store() throws IOException {
+    EventStore open = store;
+    return open == null ? open() : open;
+  }
+
+  /** An operation on the store that may block. */
+  @FunctionalInterface
+  public interface Operation<T> {
+    T run(EventStore store) throws IOException;
+  }
+
+  /** Runs an operation on the store in a separate thread. */
+  public <T> CompletableFuture<T> call(Operation<T> operation) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    Thread.ofVirtual()
+        .name("hydrion-events")
+        .start(
+            () -> {
+              try {
+                result.complete(operation.run(store()));
+              } catch (IOException | RuntimeException e) {
+                result.completeExceptionally(e);
+              }
+            });
+    return result;
+  }
+
+  /** Logs that a client's operation has failed for the disk or a damaged file. */
+  void warn(IOException failure) {
+    if (warnings.admits()) {
+      LOG.warn(
+          "The event store has failed: {}. This is logged at most once a minute.",
+          OsErrors.textWithFile(failure));
+    }
+  }
+
+  /** Returns the store without blocking; the future is already complete if the store is open. */
+  public CompletableFuture<EventStore> whenOpen() {
+    EventStore open = store;
+    return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
+  }
+
+  /** Opens a store that has shown a fault: a server that is not ready may get no calls. */
+  public void retryOpen() {
+    IOException failure = openFailure;
+    if ((failure == null ? wasDamaged : !DiskHealth.isDamage(failure)) && !lock.isLocked()) {
+      var unused = whenOpen();
+    }
+  }
+
+  /** Whether damage has been found in the store's files. */
+  public boolean isDamaged() {
+    EventStore open = store;
+    IOException failure = openFailure;
+    return open != null
+        ? open.isDamaged()
+        : wasDamaged || (failure != null && DiskHealth.isDamage(failure));
+  }
+
+  /** False if the last attempt to write to the store, or to open it, has failed. */
+  public boolean isWritable() {
+    EventStore open = store;
+    return open != null ? open.isWritable() : openFailure == null;
+  }
+
+  /** The error for health checks, which anybody may see; null if all is well. */
+  public @Nullable String fault() {
+    if (isDamaged()) {
+      return "IOERR events are damaged; see the log";
+    }
+    return isWritable() ? null : "IOERR events can't be written; see the log";
+  }
+
+  /** Sets the store's peers. Call before it is opened. */
+  public void setPeers(StorePeers value) {
+    peers = value;
+  }
+
+  /** The store; null when it is not open. */
+  @Nullable EventStore ifOpen() {
+    return store;
+  }
+
+  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  public long currentTurn() {
+    return ifOpen() instanceof EventStore open ? new StoreReplication(open).currentTurn() : 0;
+  }
+
+  private EventStore open() throws IOException {
+    lock.lock();
+    try {
+      EventStore open = store;
+      if (open != null) {
+        return open;
+      }
+      if (isClosed) {
+        throw new IOException("the server is shutting down");
+      }
+      try {
+        restoreOld();
+        open = EventStores.open(directory(""), durability(), clock, disk, recentBytesMax);
+        openFailure = null;
+      } catch (IOException e) {
+        warn(e);
+        // Without a directory there are no events, and a server that needs none is well.
+        openFailure = Files.isDirectory(directory("")) ? e : null;
+        throw e;
+      }
+      replication.opened(open);
+      StorePeers others = peers;
+      if (others != null) {
+        new StoreReplication(open).join(others);
+      }
+      LOG.info("The event store is open, with {} positions", open.end());
+      store = open;
+      wasDamaged = false;
+      return open;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  // ---- its directory
+
+  /*
+   * A copy of a primary's store is built in a separate directory. To install it, the old directory
+   * is renamed aside, the new one is renamed into place, and the old one is deleted. If startup
+   * finds only the old directory, it renames it back.
+   */
+  private static final String COPY = ".copy";
+  private static final String OLD = ".old";
+
+  private Path directory(String suffix) {
+    return settings.resolve(settings.get(EVENTS_DIRNAME) + suffix);
+  }
+
+  /** Whether there has ever been a store, open or not. */
+  boolean exists() {
+    return store != null || Files.exists(directory("")) || Files.exists(directory(OLD));
+  }
+
+  private void restoreOld() throws IOException {
+    if (disk.exists(directory(OLD)) && !disk.exists(directory(""))) {
+      disk.rename(directory(OLD), directory(""));
+    }
+  }
+
+  /** The names of all directories that may hold events. */
+  public static List<String> directoryNames(Settings settings) {
+    String name = settings.get(EVENTS_DIRNAME);
+    return List.of(name, name + COPY, name + OLD);
+  }
+
+  /** Opens an empty store for a copy of another one. */
+  EventStore newCopy() throws IOException {
+    setCopying(true);
+    dropCopy();
+    return EventStores.open(
+        directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk, recentBytesMax);
+  }
+
+  void setCopying(boolean value) {
+    lock.lock();
+    try {
+      isCopying = value;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Removes deleted events from the disk, with the stores that a full sync has left. Blocks.
+   *
+   * @see EventStore#purge
+   */
+  public void purge() throws IOException {
+    EventStore purged = exists() ? store() : null;
+    try {
+      if (purged != null) {
+        purged.purge().join();
+      }
+    } catch (CompletionException | RejectedExecutionException e) {
+      throw e.getCause() instanceof UncheckedIOException io ? io.getCause() : new IOException(e);
+    }
+    lock.lock();
+    try {
+      if (isCopying || (purged != null && purged != store)) {
+        throw new IOException("a full sync is replacing the events; try again");
+      }
+      boolean hasOthers = disk.exists(directory(COPY)) || disk.exists(directory(OLD));
+      if (purged != null) {
+        delete(directory(OLD)); // otherwise it may be the only store
+      }
+      dropCopy();
+      if (purged != null || hasOthers) {
+        disk.syncDirectory(settings.get(DIR));
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void dropCopy() throws IOException {
+    delete(directory(COPY));
+  }
+
+  private void delete(Path directory) throws IOException {
+    for (String name : disk.list(directory)) {
+      disk.delete(directory.resolve(name));
+    }
+    disk.delete(directory);
+  }
+
+  /** Replaces the current store, if any, with the copy. Subscriptions to the old store end. */
+  void useCopy() throws IOException {
+    lock.lock();
+    try {
+      EventStore old = store;
+      store = null;
+      wasDamaged = false;
+      openFailure = null;
+      if (old != null) {
+        old.close();
+      }
+      restoreOld();
+      delete(directory(OLD));
+      if (disk.exists(directory(""))) {
+        disk.rename(directory(""), directory(OLD));
+      }
+      if (disk.exists(directory(COPY))) {
+        disk.rename(directory(COPY), directory(""));
+      }
+      delete(directory(OLD));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private SyncPolicy durability() {
+    return switch (settings.get(EVENTS_DURABILITY)) {
+      case "async" ->
+          SyncPolicy.async(
+              Duration.ofMillis(settings.get(EVENTS_SYNC_INTERVAL)),
+              settings.get(EVENTS_SYNC_BYTES));
+      case "everysec" -> SyncPolicy.everySecond();
+      default -> SyncPolicy.everyWrite();
+    };
+  }
+
+  /** The subscriptions of clients. */
+  public EventSubscriptions subscriptions() {
+    return subscriptions;
+  }
+
+  /** Appends what was submitted, and closes the store if it was ever opened. */
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      isClosed = true;
+      EventStore open = store;
+      if (open != null) {
+        open.close();
+      }
+    } catch (IOException e) {
+      LOG.warn("The event store did not close well, and will be repaired: {}", e.toString());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The memory of the store's index in bytes; 0 before it is opened. */
+  public long indexMemory() {
+    EventStore opened = store;
+    return opened == null ? 0 : new StoreReplication(opened).indexBytes();
+  }
+
+  /** The memory of the appends that wait, in bytes. */
+  public long appendsMemory() {
+    EventStore opened = store;
+    return opened == null ? 0 : new StoreReplication(opened).waitingBytes();
+  }
+}

@@ -1,0 +1,8 @@
+/**
+ * The event store as part of a server: {@code EventService} opens it, {@code EventCommands} are
+ * EVENT.*, and the rest connects it to subscribers, replicas and the cluster. Thread-safe.
+ */
+@NullMarked
+package io.hydrion.module.event.service;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,86 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.store.CheckpointReader.Step;
+import io.hydrion.module.event.store.EventReader.Page;
+import io.hydrion.module.event.store.ReadMemory.Held;
+import io.hydrion.module.event.store.ReadMemory.Reader;
+import io.hydrion.persistence.log.LogDamageException;
+import java.io.IOException;
+import java.util.List;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The pages of a subscription to all events of a cluster. It asks the owners in turn, and tells its
+ * checkpoint whenever that has changed. Used by one thread at a time.
+ */
+final class ClusterFeed implements EventFeed.Source {
+  private static final Logger LOG = LogManager.getLogger(ClusterFeed.class);
+
+  private final StreamRouter router;
+  private final ReadMemory memory;
+  private final Reader reader;
+  private Checkpoint checkpoint;
+  private @Nullable Checkpoint told;
+  private int turn;
+
+  /** How many owners in a row have had no more. */
+  private int exhausted;
+
+  ClusterFeed(StreamRouter router, ReadMemory memory, Reader reader, Checkpoint from) {
+    this.router = router;
+    this.memory = memory;
+    this.reader = reader;
+    checkpoint = from;
+  }
+
+  /** The checkpoint after all events so far. A slot that nobody serves just now begins at 0. */
+  static Checkpoint end(StreamRouter router) throws IOException {
+    Checkpoint end = Checkpoint.START;
+    for (String owner : router.owners()) {
+      Step step = router.follow(owner, Selection.cluster("$"), 1, Long.MAX_VALUE);
+      end = end.with(step.slots(), step.mark());
+    }
+    return end;
+  }
+
+  @Override
+  public Held<Page> page(Selection which, int most) throws IOException {
+    if (!checkpoint.equals(told)) {
+      told = checkpoint;
+      return held(List.of(Event.ofCheckpoint(checkpoint.text())), false);
+    }
+    List<String> owners = router.owners();
+    if (exhausted >= owners.size()) {
+      exhausted = 0;
+      return held(List.of(), true);
+    }
+    turn = (turn + 1) % owners.size();
+    String owner = owners.get(turn);
+    Selection rest = which.inCluster(checkpoint.text());
+    try {
+      Held<Step> held = memory.read(true, reader, limit -> router.follow(owner, rest, most, limit));
+      Step step = held.value();
+      checkpoint = checkpoint.with(step.slots(), step.mark());
+      exhausted = step.page().isLast() ? exhausted + 1 : 0;
+      return new Held<>(new Page(step.page().events(), 0, false), held.release());
+    } catch (LogDamageException e) {
+      throw e; // it is no use to ask again
+    } catch (IOException | AppendException e) {
+      if (e instanceof AppendException refusal && refusal.reason() != AppendException.Reason.BUSY) {
+        throw refusal;
+      }
+      LOG.debug("A subscription to events will ask node {} again: {}", owner, e.toString());
+      exhausted++;
+      return held(List.of(), false);
+    }
+  }
+
+  private static Held<Page> held(List<Event> events, boolean isLast) {
+    return new Held<>(new Page(events, 0, isLast), () -> {});
+  }
+}

@@ -1,0 +1,76 @@
+package io.hydrion.module.event.store;
+
+import java.io.IOException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * The executors for work that must not delay appends. All except {@code deliveries} run one task at
+ * a time, in order.
+ *
+ * @param acknowledgements notifies waiting callers while other appends are being written
+ * @param syncs runs the syncs that appends do not wait for
+ * @param maintenance writes index files and scavenges
+ * @param deliveries calls each subscriber on its own thread, because subscribers may block
+ */
+record EventStoreThreads(
+    Executor acknowledgements, Executor syncs, Executor maintenance, Executor deliveries) {
+  private static final Logger LOG = LogManager.getLogger(EventStoreThreads.class);
+
+  /** Something that uses the disk. */
+  @FunctionalInterface
+  interface DiskTask {
+    void run() throws IOException;
+  }
+
+  static EventStoreThreads start() {
+    return new EventStoreThreads(
+        single("event-acknowledger"),
+        single("event-syncer"),
+        single("event-maintenance"),
+        Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("event-delivery").factory()));
+  }
+
+  private static ExecutorService single(String name) {
+    return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
+  }
+
+  /** Runs all tasks on the thread that takes turns; for tests. */
+  static EventStoreThreads none() {
+    return new EventStoreThreads(Runnable::run, Runnable::run, Runnable::run, Runnable::run);
+  }
+
+  void acknowledge(Runnable task) {
+    acknowledgements.execute(task);
+  }
+
+  void sync(Runnable task) {
+    syncs.execute(task);
+  }
+
+  void maintain(DiskTask task) {
+    maintenance.execute(
+        () -> {
+          try {
+            task.run();
+          } catch (IOException e) {
+            LOG.warn("The event store will try again later: {}", e.toString());
+          }
+        });
+  }
+
+  /** Waits for all started tasks to finish, except for blocked subscribers. */
+  void stop() {
+    for (Executor executor : new Executor[] {acknowledgements, syncs, maintenance}) {
+      if (executor instanceof ExecutorService service) {
+        service.close();
+      }
+    }
+    if (deliveries instanceof ExecutorService service) {
+      service.shutdown();
+    }
+  }
+}

@@ -1,0 +1,114 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.Retention;
+import io.hydrion.module.event.index.EventIndex;
+import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.segment.EventSegments;
+import io.hydrion.module.event.segment.OpenFiles;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.util.function.ObjLongConsumer;
+
+/**
+ * The retention of streams, by their index keys. Readers work out what has expired. Only what lies
+ * below a stream's floor is erased, and only a record in the log raises that. Thread-safe.
+ */
+final class Retentions {
+  /** The data of a record: the count and the age, u64 each. */
+  static final int BYTES = 2 * Long.BYTES;
+
+  // The index keeps the numbers of a stream's last record as it keeps tombstones.
+  private static final int RECORD_END = 0;
+  private static final int FLOOR = 1;
+  private static final int COUNT = 2;
+  private static final int AGE = 3;
+
+  /** Finds a number of the index; 0 if it has none. */
+  interface Numbers {
+    long get(Digest key) throws IOException;
+  }
+
+  private final EventIndex index;
+  private final EventSegments segments;
+  private final Clock clock;
+  private final Numbers numbers;
+
+  Retentions(EventIndex index, EventSegments segments, Clock clock, Numbers numbers) {
+    this.index = index;
+    this.segments = segments;
+    this.clock = clock;
+    this.numbers = numbers;
+  }
+
+  static void encode(Retention retention, byte[] data) {
+    Bytes.putLong(data, 0, retention.maxCount());
+    Bytes.putLong(data, Long.BYTES, retention.maxAgeMillis());
+  }
+
+  /** Passes on the numbers that the index must keep for a record. */
+  void index(Digest key, long position, long floor, byte[] data, ObjLongConsumer<Digest> to) {
+    boolean isValid = data.length == BYTES;
+    to.accept(index.seed().ofRetention(RECORD_END), position + 1);
+    to.accept(key.ofRetention(RECORD_END), position + 1);
+    to.accept(key.ofRetention(FLOOR), floor);
+    to.accept(key.ofRetention(COUNT), isValid ? Math.max(0, Bytes.getLong(data, 0)) : 0);
+    to.accept(key.ofRetention(AGE), isValid ? Math.max(0, Bytes.getLong(data, Long.BYTES)) : 0);
+  }
+
+  /** Whether any stream has ever had a retention. */
+  boolean isUsed() throws IOException {
+    return position(index.seed()) >= 0;
+  }
+
+  /** The position of a stream's last record of retention; -1 if it has none. */
+  long position(Digest key) throws IOException {
+    return numbers.get(key.ofRetention(RECORD_END)) - 1;
+  }
+
+  /** The version before which events are gone for good, whatever the retention becomes. */
+  long floor(Digest key) throws IOException {
+    return numbers.get(key.ofRetention(FLOOR));
+  }
+
+  Retention of(Digest key) throws IOException {
+    return new Retention(numbers.get(key.ofRetention(COUNT)), numbers.get(key.ofRetention(AGE)));
+  }
+
+  /**
+   * A stream's first version that has not expired.
+   *
+   * @param next its next version
+   * @param end the position after the records that can be read
+   */
+  long first(Digest key, long next, long end) throws IOException {
+    Retention retention = of(key);
+    long low = Math.max(floor(key), retention.maxCount() == 0 ? 0 : next - retention.maxCount());
+    long high = retention.maxAgeMillis() == 0 ? low : next;
+    long oldest = clock.millis() - retention.maxAgeMillis();
+    // A binary search, which begins with the likeliest answer.
+    for (long version = low; low < high; version = (low + high) >>> 1) {
+      if (time(key, version, end) <= oldest) {
+        low = version + 1;
+      } else {
+        high = version;
+      }
+    }
+    return low;
+  }
+
+  /**
+   * The time of an event. One that is damaged or was given up has none, and counts as its
+   * successor.
+   */
+  private long time(Digest key, long version, long end) throws IOException {
+    long time = 0;
+    for (long next = version; time == 0; next++) {
+      long wanted = next;
+      long[] at = OpenFiles.read(() -> index.positions(key, wanted, 1, end));
+      time = at.length == 0 ? Long.MAX_VALUE : segments.peek(at[0], EventRecord::timeMillis);
+    }
+    return time;
+  }
+}

@@ -1,0 +1,332 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.ScavengeReport;
+import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.DiskHealth;
+import io.hydrion.module.event.segment.DiskReserve;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.module.event.segment.EventSegment;
+import io.hydrion.module.event.segment.EventSegments;
+import io.hydrion.module.event.segment.RecordCursor;
+import io.hydrion.module.event.segment.SegmentRewrite;
+import io.hydrion.module.event.segment.SegmentWriter;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Removes records that can no longer be read from segments. Used by one thread at a time, while
+ * others read and append.
+ *
+ * <p>An expired event, or one of a deleted stream, keeps its location and id, so that neither is
+ * reused. Deletions and resets are kept too, as is the last record of each segment, from which the
+ * end of the store is determined. A segment is rewritten as a file of the next generation, which
+ * atomically replaces the old one.
+ */
+final class Scavenger {
+
+  /** The shortest pause between two sweeps for expired events. */
+  static final long SWEEP_NS = TimeUnit.MINUTES.toNanos(1);
+
+  /** The pause is also this many times as long as the last sweep. */
+  private static final int PAUSE_FACTOR = 50;
+
+  /** A sweep rewrites a segment if this fraction (one nth) of it has expired. */
+  private static final int SHARE = 8;
+
+  /** How many floors are raised in one write. */
+  private static final int FLOORS_MAX = 256;
+
+  private final EventSegments segments;
+  private final EventReader reader;
+  private final SegmentWriter writer;
+  private final DiskReserve reserve;
+  private final Appender appender;
+  private final EventStoreThreads threads;
+  private final Clock clock;
+  private volatile long dueNs;
+  private volatile boolean isSweeping;
+
+  Scavenger(
+      EventSegments segments,
+      EventReader reader,
+      SegmentWriter writer,
+      DiskReserve reserve,
+      Appender appender,
+      EventStoreThreads threads,
+      Clock clock) {
+    this.segments = segments;
+    this.reader = reader;
+    this.writer = writer;
+    this.reserve = reserve;
+    this.appender = appender;
+    this.threads = threads;
+    this.clock = clock;
+    dueNs = clock.nanos() + SWEEP_NS;
+  }
+
+  /** What to do with a record. */
+  private enum Verdict {
+    KEPT,
+    ERASED,
+    DROPPED
+  }
+
+  /**
+   * @param end the position after the segment
+   */
+  private Verdict verdict(EventRecord record, long end) throws IOException {
+    return switch (record.kind()) {
+      case EVENT ->
+          reader.isDeleted(record) || reader.isBelowFloor(record) ? Verdict.ERASED : Verdict.KEPT;
+      case SNAPSHOT, NO_SNAPSHOT -> verdictOnSnapshot(record, end);
+      case ERASED, DELETION, RESET, RETENTION -> Verdict.KEPT;
+    };
+  }
+
+  private Verdict verdictOnSnapshot(EventRecord record, long end) throws IOException {
+    boolean isLast = reader.isLastSnapshot(record);
+    if (!isLast && record.position() < end - 1) {
+      return Verdict.DROPPED;
+    }
+    return record.kind() == EventRecord.Kind.SNAPSHOT && (!isLast || reader.isDeleted(record))
+        ? Verdict.ERASED
+        : Verdict.KEPT;
+  }
+
+  /** Scavenges all segments, and deletes the files that failures have left. */
+  void purge() throws IOException {
+    try {
+      ScavengeReport unused = scavenge(true);
+    } finally {
+      segments.disk().delete(segments.directory().resolve(SegmentRewrite.TEMPORARY));
+      segments.deleteReplaced();
+    }
+  }
+
+  /** Scavenges all segments; the active one only if the disk is full. */
+  ScavengeReport scavenge() throws IOException {
+    return scavenge(!segments.health().isWritable());
+  }
+
+  /** Does all that it can, and then fails if anything is left. */
+  private ScavengeReport scavenge(boolean includesActive) throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    try {
+      if (includesActive
+          && countObsolete(segments.list().getLast(), appender.end(), failures::add) > 0) {
+        appender.closeSegment();
+      }
+    } catch (IOException e) {
+      failures.add(e);
+    }
+    long events = 0;
+    long bytes = 0;
+    int count = 0;
+    List<EventSegment> all = segments.list();
+    for (int i = 0; i < all.size() - 1; i++) {
+      EventSegment old = all.get(i);
+      long end = all.get(i + 1).first();
+      try {
+        int superfluous = countObsolete(old, end, failures::add);
+        if (superfluous > 0) {
+          long before = segments.disk().size(old.file());
+          EventSegment made = rewrite(old, end, record -> verdict(record, end));
+          bytes += before - segments.disk().size(made.file());
+          events += superfluous;
+          count++;
+        }
+      } catch (IOException e) {
+        failures.add(e);
+      }
+    }
+    if (!failures.isEmpty()) {
+      IOException first = failures.getFirst();
+      throw new IOException(
+          "%s. Not all could be removed; %d files were rewritten.%s"
+              .formatted(
+                  Printable.withoutDirectories(String.valueOf(first.getMessage())),
+                  count,
+                  DiskHealth.isDamage(first) ? " " + DiskHealth.REMEDY : ""),
+          first);
+    }
+    return new ScavengeReport(events, bytes, count);
+  }
+
+  /** Starts a sweep in the background if one is due. For the appending thread. */
+  void sweepIfDue() {
+    if (isSweeping || clock.nanos() - dueNs < 0) {
+      return;
+    }
+    isSweeping = true;
+    threads.maintain(
+        () -> {
+          long start = clock.nanos();
+          try {
+            sweep();
+          } finally {
+            dueNs = clock.nanos() + Math.max(SWEEP_NS, PAUSE_FACTOR * (clock.nanos() - start));
+            isSweeping = false;
+          }
+        });
+  }
+
+  /** Removes expired events, and nothing else, from the segments where it pays. */
+  private void sweep() throws IOException {
+    if (!reader.retentions.isUsed()) {
+      return;
+    }
+    List<EventSegment> all = segments.list();
+    for (int i = 0; i < all.size() && !appender.isClosing(); i++) {
+      try {
+        sweep(all.get(i));
+      } catch (LogDamageException e) {
+        segments.health().readFailed(e); // the other segments can still be swept
+      }
+    }
+  }
+
+  private void sweep(EventSegment old) throws IOException {
+    boolean isActive = segments.after(old) == null;
+    if (isActive && segments.health().isWritable()) {
+      return;
+    }
+    long least = segments.disk().size(old.file()) / SHARE;
+    EventReader.Expiry expiry = reader.expiry();
+    if (eventBytes(old, record -> record.version() < expiry.first(record)) >= least) {
+      raiseFloors(old, end(old), failure -> {}); // the next sweep tries again
+      if (eventBytes(old, reader::isBelowFloor) >= least) {
+        if (isActive) {
+          appender.closeSegment();
+        }
+        rewrite(
+            old,
+            end(old),
+            record ->
+                record.kind() == EventRecord.Kind.EVENT && reader.isBelowFloor(record)
+                    ? Verdict.ERASED
+                    : Verdict.KEPT);
+      }
+    }
+  }
+
+  /** The position after a segment. */
+  private long end(EventSegment segment) {
+    long end = appender.end(); // first: the segment may be closed meanwhile
+    return segments.after(segment) instanceof EventSegment following ? following.first() : end;
+  }
+
+  /** Says something about a record. */
+  private interface Judge<T> {
+    T of(EventRecord record) throws IOException;
+  }
+
+  private long eventBytes(EventSegment segment, Judge<Boolean> counts) throws IOException {
+    long bytes = 0;
+    RecordCursor cursor = new RecordCursor(segments, end(segment));
+    cursor.seek(segment.first());
+    while (cursor.next()) {
+      EventRecord record = cursor.record();
+      bytes += record.kind() == EventRecord.Kind.EVENT && counts.of(record) ? record.size() : 0;
+    }
+    return bytes;
+  }
+
+  /**
+   * Lets the log say that a segment's expired events are gone, if this store decides that.
+   *
+   * @param onFailure is told why some of them stay
+   */
+  private void raiseFloors(EventSegment segment, long end, Consumer<IOException> onFailure)
+      throws IOException {
+    EventReader.Expiry expiry = reader.expiry();
+    Map<Digest, AppendRequest> requests = new LinkedHashMap<>();
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(segment.first());
+    try {
+      while (expiry.isUsed && cursor.next()) {
+        EventRecord record = cursor.record();
+        byte[] name = record.streamBytes();
+        if (record.kind() == EventRecord.Kind.EVENT
+            && record.version() < expiry.first(record)
+            && !reader.isBelowFloor(record)
+            && !reader.isDeleted(record)) {
+          if (appender.currentRefusal() instanceof AppendException refusal) {
+            throw refusal; // also on a cluster's replica, which serves no stream
+          } else if (!appender.serves(name)) {
+            continue; // a hidden copy
+          }
+          requests.computeIfAbsent(
+              reader.digest(name),
+              stream ->
+                  new AppendRequest(
+                      EventRecord.Kind.RETENTION,
+                      stream,
+                      name,
+                      new byte[Retentions.BYTES],
+                      AppendRequest.KEEP_RETENTION));
+        }
+        if (requests.size() == FLOORS_MAX) {
+          appender.applyRecords(List.copyOf(requests.values()));
+          requests.clear();
+        }
+      }
+      if (!requests.isEmpty()) {
+        appender.applyRecords(List.copyOf(requests.values()));
+      }
+    } catch (AppendException e) {
+      String why =
+          e.reason() == AppendException.Reason.READ_ONLY
+              ? "run this on the primary first"
+              : e.getMessage();
+      onFailure.accept(new IOException("Expired events stay: " + why, e));
+    }
+  }
+
+  private int countObsolete(EventSegment segment, long end, Consumer<IOException> onFailure)
+      throws IOException {
+    raiseFloors(segment, end, onFailure);
+    int count = 0;
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(segment.first());
+    while (cursor.next()) {
+      count += verdict(cursor.record(), end) == Verdict.KEPT ? 0 : 1;
+    }
+    return count;
+  }
+
+  /** Replaces a sealed segment by its next generation. */
+  private EventSegment rewrite(EventSegment old, long end, Judge<Verdict> judge)
+      throws IOException {
+    EventSegment made = reserve.lendTo(() -> writeNext(old, end, judge));
+    segments.replace(old, made);
+    return made;
+  }
+
+  private EventSegment writeNext(EventSegment old, long end, Judge<Verdict> judge)
+      throws IOException {
+    SegmentRewrite rewrite = new SegmentRewrite(segments, old);
+    try (rewrite) {
+      RecordCursor cursor = new RecordCursor(segments, end);
+      cursor.seek(old.first());
+      while (cursor.next()) {
+        Verdict fate = judge.of(cursor.record());
+        if (fate != Verdict.DROPPED) {
+          rewrite.add(cursor.record(), fate == Verdict.ERASED);
+        }
+      }
+      // The deletions must be durable before the events they made obsolete are removed.
+      writer.sync();
+      rewrite.finish(end);
+    }
+    return rewrite.install();
+  }
+}

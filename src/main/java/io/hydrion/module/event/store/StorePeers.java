@@ -1,0 +1,38 @@
+package io.hydrion.module.event.store;
+
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** One store's view of the stores across which streams are partitioned. Thread-safe. */
+public interface StorePeers {
+  /** Whether a stream belongs to this store. */
+  boolean owns(byte[] stream);
+
+  /** Whether this store may also read the stream and append to it just now. */
+  boolean serves(byte[] stream);
+
+  /** A number that changes when streams change owners. */
+  long layout();
+
+  /** Calls {@link StoreReplication#answer} at the owner of a stream. */
+  CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question);
+
+  /** Calls {@link StoreReplication#answer} at all stores that own streams. */
+  List<CompletableFuture<byte[]>> askAll(byte[] question);
+
+  /** The hash slot of a stream. */
+  int slot(byte[] stream);
+
+  /** The slots whose streams this store {@link #serves}; the caller owns the set. */
+  BitSet servedSlots();
+
+  /** A name that no other store has, not even a replica of this one. */
+  String name();
+
+  /** The names of all stores that own streams. */
+  List<String> owners();
+
+  /** Calls {@link StoreReplication#answer} at one of them. */
+  CompletableFuture<byte[]> ask(String store, byte[] question);
+}

@@ -1,0 +1,165 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.StoredSnapshot;
+import io.hydrion.module.event.StreamVersions;
+import io.hydrion.module.event.store.EventReader.Page;
+import io.hydrion.module.event.store.ReadMemory.Held;
+import io.hydrion.module.event.store.ReadMemory.Reader;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Flow;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads from a store or its peers for one client, within a {@link ReadMemory}. The caller counts a
+ * result as the client's memory before it closes it. Thread-safe.
+ */
+public final class StoreReads {
+  private final EventStore store;
+  private final ReadMemory memory;
+  private final Reader reader;
+
+  public StoreReads(EventStore store, ReadMemory memory, Reader reader) {
+    this.store = store;
+    this.memory = memory;
+    this.reader = reader;
+  }
+
+  /** See {@link EventStore#read}. */
+  public Held<List<Event>> read(Selection which, int most) throws IOException {
+    Held<Page> page = source(new Start(which, 0), false).page(which, most);
+    return new Held<>(page.value().events(), page.release());
+  }
+
+  /** See {@link EventStore#loadSnapshot}. */
+  public Held<Optional<StoredSnapshot>> snapshot(String stream) throws IOException {
+    StreamRouter router = store.router;
+    return router == null || router.serves(Bytes.utf8(stream))
+        ? memory.read(
+            false, reader, limit -> Optional.ofNullable(store.reader.snapshot(stream, limit)))
+        : memory.read(true, reader, limit -> Optional.ofNullable(router.snapshot(stream, limit)));
+  }
+
+  /** See {@link EventStore#pages}. A page is reserved until {@code onNext} returns. */
+  public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
+    return pages(new Start(which, 0), isLive);
+  }
+
+  /** As above, from where {@link #start} has said. */
+  public Flow.Publisher<List<Event>> pages(Start start, boolean isLive) {
+    return subscriber ->
+        store.feed(
+            source(start, isLive), start.which, subscriber, EventFeed.pages(subscriber), isLive);
+  }
+
+  /**
+   * Where a subscription begins.
+   *
+   * @param deletedBefore the version of its stream's last deletion, if that is no news; else 0
+   */
+  public record Start(Selection which, long deletedBefore) {}
+
+  /**
+   * Checks a subscription, and fixes where it begins; blocks.
+   *
+   * @param isNewOnly whether it begins after the events so far, as one to a cluster does from "$"
+   */
+  public static Start start(EventStore store, Selection which, boolean isNewOnly)
+      throws IOException {
+    String stream = which.stream();
+    String from = which.clusterFrom();
+    requireForward(which);
+    if (from != null) {
+      StreamRouter router = cluster(store);
+      Checkpoint first = from.equals("$") ? ClusterFeed.end(router) : Checkpoint.parse(from);
+      return new Start(which.inCluster(first.text()), 0);
+    } else if (!isNewOnly) {
+      return new Start(which, 0);
+    } else if (stream == null) {
+      return new Start(which.from(store.end()), 0);
+    }
+    StreamVersions versions = store.versions(stream);
+    return new Start(which.from(versions.next()), versions.deletedBefore());
+  }
+
+  private static void requireForward(Selection which) {
+    if (which.isBackward()) {
+      throw new IllegalArgumentException("a subscription goes forward");
+    }
+  }
+
+  private static StreamRouter cluster(EventStore store) {
+    StreamRouter router = store.router;
+    if (router == null) {
+      throw new IllegalArgumentException("this is no cluster; subscribe from a position");
+    }
+    return router;
+  }
+
+  EventFeed.Source source(Start start, boolean isLive) {
+    Selection first = start.which;
+    String from = first.clusterFrom();
+    if (isLive) {
+      requireForward(first);
+    } else if (from != null) {
+      throw new IllegalArgumentException("a cluster's checkpoint is for subscriptions");
+    }
+    if (from != null) {
+      return new ClusterFeed(cluster(store), memory, reader, Checkpoint.parse(from));
+    }
+    EventFeed.Source events = isLive ? liveSource(start) : source(first.stream());
+    return first.isFiltered()
+        ? (which, most) -> withCheckpoint(events.page(which, most), which, most)
+        : events;
+  }
+
+  /** Ends a page with a checkpoint if it has gone on beyond its last event. */
+  private static Held<Page> withCheckpoint(Held<Page> held, Selection which, int most) {
+    Page page = held.value();
+    long told = (page.events().isEmpty() ? which : which.after(page.events().getLast())).from();
+    if (page.next() == told || page.next() < 0 || page.events().size() >= most) {
+      return held;
+    }
+    List<Event> events = new ArrayList<>(page.events());
+    events.add(Event.ofCheckpoint(Long.toString(page.next())));
+    return new Held<>(new Page(events, page.next(), page.isLast()), held.release());
+  }
+
+  /** Positions belong to one store, so a subscription from a position stays with this one. */
+  private EventFeed.Source liveSource(Start start) {
+    String stream = start.which.stream();
+    return stream == null
+        ? (which, most) ->
+            memory.read(
+                false,
+                reader,
+                limit -> store.reader.pageWithDeletions(which, most, limit, record -> true))
+        : new StreamDeletions(store, stream, source(stream), start.deletedBefore);
+  }
+
+  private EventFeed.Source source(@Nullable String stream) {
+    StreamRouter router = store.router;
+    if (router == null) {
+      return this::localPage;
+    }
+    if (stream == null) {
+      long layout = router.layout();
+      return (which, most) -> memory.read(true, reader, router.merge(which, most, layout));
+    }
+    byte[] name = Bytes.utf8(stream);
+    return (which, most) ->
+        router.serves(name)
+            ? localPage(which, most)
+            : memory.read(true, reader, limit -> router.page(name, which, most, limit));
+  }
+
+  private Held<Page> localPage(Selection which, int most) throws IOException {
+    return memory.read(
+        false, reader, limit -> store.reader.page(which, most, limit, record -> true));
+  }
+}

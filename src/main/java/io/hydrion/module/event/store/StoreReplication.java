@@ -1,0 +1,330 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.AppendResult;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.segment.Digest;
+import io.hydrion.module.event.segment.EventCopies;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** What a server needs to replicate an {@link EventStore} and to shard its streams. Thread-safe. */
+public final class StoreReplication {
+  private final EventStore store;
+
+  public StoreReplication(EventStore store) {
+    this.store = store;
+  }
+
+  /** Receives every appended record. */
+  @FunctionalInterface
+  public interface RecordListener {
+    /**
+     * Takes records, which are valid only during the call; must be quick.
+     *
+     * @param end the position after them
+     */
+    void appended(long end, byte[] a, int off, int len);
+  }
+
+  /**
+   * Records of several events, deletions and snapshots.
+   *
+   * @param bytes what {@link #applyRecords} takes
+   * @param next the position after them
+   */
+  public record Records(byte[] bytes, long next) {}
+
+  /**
+   * Sets the listener for appended records. It is called in order, before the writers are notified.
+   */
+  public void setListener(RecordListener listener) {
+    store.appender.setListener(listener);
+  }
+
+  /**
+   * Sets what else a write waits for, such as copies of the store. The function gets the result of
+   * each write, and returns the one for its caller.
+   */
+  public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
+    store.appender.confirm(confirmation);
+  }
+
+  /**
+   * Sets a check that is called for each event. It returns the reason to reject appends, or null to
+   * allow them. Records from another store are exempt.
+   */
+  public void refuse(Supplier<@Nullable AppendException> why) {
+    store.appender.refuse(why);
+  }
+
+  /**
+   * Reads a batch of records starting at a position; none at the end. Blocks like {@link
+   * EventStore#read}.
+   */
+  public Records records(long from) throws IOException {
+    return records(from, ReadMemory.UNLIMITED);
+  }
+
+  /** As above, once room has been made for large events. */
+  public Records records(long from, ReadMemory memory) throws IOException {
+    try (ReadMemory.Held<Records> held =
+        memory.read(
+            false, ReadMemory.Reader.INTERNAL, limit -> store.reader.records(from, limit))) {
+      return held.value();
+    } catch (AppendException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** Damage that is known to stop {@link #records}; null if there is none. */
+  public @Nullable IOException loss() {
+    return store.loss();
+  }
+
+  /**
+   * Appends records from the store that this one replicates, preserving their positions, versions
+   * and times. Records that are already present are skipped. On return they are written but not
+   * synced: the other store still has whatever a power failure loses here.
+   *
+   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged or
+   *     restored
+   * @throws AppendException if they do not continue this store's log, or can't be written
+   * @throws IOException if the bytes are not valid records
+   */
+  public void applyRecords(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
+    List<AppendRequest> requests = requests(a, off, len);
+    parts(requests).forEach(request -> request.mayFollowGap = mayLeaveOut);
+    store.appender.applyRecords(requests);
+  }
+
+  /** One request for each append, however many events it has. */
+  private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
+    List<AppendRequest> requests = new ArrayList<>();
+    EventRecord record = new EventRecord();
+    int end = off + len;
+    AppendRequest continued = null;
+    int parts = 0;
+    for (int at = off; at < end; at += record.size()) {
+      record.read(a, at, end);
+      AppendRequest request = AppendRequest.of(record, record.stream(store.index.seed()));
+      boolean isEvent = request.kind == EventRecord.Kind.EVENT;
+      if (continued != null && isEvent && continued.stream.equals(request.stream)) {
+        continued.following = request;
+        parts++;
+      } else {
+        requests.add(request);
+        parts = 1;
+      }
+      continued = isEvent && record.isContinued() && parts < NewEvent.COUNT_MAX ? request : null;
+    }
+    return requests;
+  }
+
+  private static List<AppendRequest> parts(List<AppendRequest> appends) {
+    List<AppendRequest> parts = new ArrayList<>();
+    appends.forEach(append -> parts.addAll(append.parts()));
+    return parts;
+  }
+
+  /**
+   * Where the log of a store that once had the same records parts from this one's. A gap in it is
+   * taken for records that it has scavenged.
+   *
+   * @param other null: it is empty
+   * @param isAborted checked repeatedly; if true, this fails
+   * @return the position of the first record that it lacks; -1: it has all
+   */
+  public long firstLackingIn(@Nullable EventStore other, BooleanSupplier isAborted)
+      throws IOException {
+    Walk own = new Walk(store);
+    Walk theirs = other == null ? null : new Walk(other);
+    for (EventRecord mine = own.atOrAfter(0);
+        mine != null;
+        mine = own.atOrAfter(mine.position() + 1)) {
+      if (isAborted.getAsBoolean()) {
+        throw new IOException("aborted");
+      }
+      EventRecord found = theirs == null ? null : theirs.atOrAfter(mine.position());
+      if (found == null
+          || (found.position() == mine.position()
+              && !(found.version() == mine.version()
+                  && found.timeMillis() == mine.timeMillis()
+                  && found.isOf(mine.streamBytes())
+                  && found.hasId(mine.idBytes())))) {
+        return mine.position();
+      }
+    }
+    return -1;
+  }
+
+  /** Reads the records of a store in order, a batch at a time. */
+  private static final class Walk {
+    private final EventStore store;
+    private final EventRecord record = new EventRecord();
+    private byte[] batch = Bytes.EMPTY;
+    private int at;
+
+    Walk(EventStore store) {
+      this.store = store;
+    }
+
+    /** The first record from a position on, valid until the next call; null: there is none. */
+    @Nullable EventRecord atOrAfter(long position) throws IOException {
+      while (true) {
+        if (at == batch.length) {
+          batch =
+              position < store.end()
+                  ? new StoreReplication(store).records(position).bytes()
+                  : Bytes.EMPTY;
+          at = 0;
+          if (batch.length == 0) {
+            return null;
+          }
+        }
+        record.read(batch, at, batch.length);
+        if (record.position() >= position) {
+          return record;
+        }
+        at += record.size();
+      }
+    }
+  }
+
+  // ---- stores that divide the streams among them
+
+  /** Starts forwarding reads and appends to the stores that own their streams. */
+  public void join(StorePeers peers) {
+    StreamRouter joined = new StreamRouter(peers, store.appender, store.reader);
+    store.appender.setRouter(joined);
+    store.router = joined;
+  }
+
+  /** Handles a request from one of the {@link StorePeers}; blocks. */
+  public byte[] answer(byte[] question, ReadMemory memory) throws IOException {
+    return Objects.requireNonNull(store.router, "the store has no peers").answer(question, memory);
+  }
+
+  /** The part of {@link EventStore#memory} that the index holds. */
+  public long indexBytes() {
+    return store.index.memory();
+  }
+
+  /** The part of {@link EventStore#memory} that appends hold while they wait. */
+  public long waitingBytes() {
+    return store.appender.waitingBytes();
+  }
+
+  /** Lets subscribers look for events that other stores have appended. */
+  public void poll() {
+    store.subscriptions.wakeAll();
+  }
+
+  /** Like {@link EventStore#end}, but first waits for the appends that are being written. */
+  public long awaitEnd() {
+    return store.appender.awaitEnd();
+  }
+
+  /** A number for the appends that are being written; 0: none. Takes no lock. */
+  public long currentTurn() {
+    return store.appender.currentTurn();
+  }
+
+  /**
+   * As {@link #records}, but keeps only those of some streams: no outdated snapshots or retentions,
+   * and nothing from before a {@link #reset}.
+   */
+  public Records export(long from, Predicate<byte[]> streams, ReadMemory memory)
+      throws IOException {
+    Records all = records(from, memory);
+    int kept = 0;
+    EventRecord record = new EventRecord();
+    for (int at = 0, size; at < all.bytes.length; at += size) {
+      record.read(all.bytes, at, all.bytes.length);
+      size = record.size();
+      if (!store.reader.isReset(record)
+          && streams.test(record.streamBytes())
+          && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))
+          && (record.kind() != EventRecord.Kind.RETENTION
+              || store.reader.isLastRetention(record))) {
+        System.arraycopy(all.bytes, at, all.bytes, kept, size);
+        kept += size;
+      }
+    }
+    return kept == all.bytes.length
+        ? all
+        : new Records(EventCopies.resized(all.bytes, kept), all.next);
+  }
+
+  /**
+   * Appends and syncs what another store has {@link #export exported}. Events keep their versions,
+   * ids and times, and get new positions. Those that are here already are skipped.
+   *
+   * @throws AppendException when a stream has other events here, or they can't be written
+   */
+  public void adopt(byte[] records) throws IOException {
+    adopt(requests(records, 0, records.length));
+  }
+
+  private void adopt(List<AppendRequest> requests) throws IOException {
+    parts(requests).forEach(request -> request.isMoved = true);
+    store.appender.applyRecords(requests);
+    store.writer.sync();
+  }
+
+  /**
+   * As {@link #adopt}, for records of a backup: each keeps its position, unless the store is beyond
+   * that.
+   *
+   * @throws IllegalArgumentException if the bytes are not valid records
+   * @throws AppendException also for a stream that this store does not serve
+   */
+  public void restore(byte[] records) throws IOException {
+    List<AppendRequest> requests;
+    try {
+      requests = requests(records, 0, records.length);
+    } catch (IOException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
+    for (AppendRequest request : parts(requests)) {
+      if (request.streamName.length == 0
+          || request.version < 0
+          || request.content.data().length > Event.DATA_MAX) {
+        throw new IllegalArgumentException("invalid record of an event");
+      }
+      request.isRestored = true;
+    }
+    adopt(requests);
+  }
+
+  /**
+   * Gives up the streams of {@link #export exported} records: this store and its copies treat them
+   * as if they had never had any, so they can be scavenged, and adopted again from version 0.
+   *
+   * @param mayReset is asked for each stream, while no records can be adopted
+   * @throws AppendException when it says no, or nothing can be written
+   */
+  public void reset(byte[] records, Predicate<byte[]> mayReset) throws IOException {
+    Map<Digest, AppendRequest> resets = new LinkedHashMap<>();
+    for (AppendRequest of : requests(records, 0, records.length)) {
+      resets.computeIfAbsent(
+          of.stream,
+          stream ->
+              new AppendRequest(EventRecord.Kind.RESET, stream, of.streamName, Bytes.EMPTY, 0));
+    }
+    store.appender.reset(List.copyOf(resets.values()), mayReset);
+  }
+}

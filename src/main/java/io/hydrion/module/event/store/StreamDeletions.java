@@ -1,0 +1,64 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.AppendException;
+import io.hydrion.module.event.Event;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.StreamVersions;
+import io.hydrion.module.event.store.EventReader.Page;
+import io.hydrion.module.event.store.ReadMemory.Held;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * Adds deletions to the pages of a subscription to one stream. The index has no record of them,
+ * only the version at which the stream begins now. Fails if the subscriber is ahead of the stream.
+ * Used by one thread at a time.
+ */
+final class StreamDeletions implements EventFeed.Source {
+  private final EventStore store;
+  private final String stream;
+  private final EventFeed.Source events;
+
+  /** The version of the last deletion that the subscriber has got. */
+  private long told;
+
+  StreamDeletions(EventStore store, String stream, EventFeed.Source events, long told) {
+    this.told = told;
+    this.store = store;
+    this.stream = stream;
+    this.events = events;
+  }
+
+  @Override
+  public Held<Page> page(Selection which, int most) throws IOException {
+    Held<Page> held = events.page(which, most);
+    try {
+      // Asked second: the page may have skipped events because of a deletion.
+      StreamVersions versions = store.versions(stream);
+      if (which.from() > versions.next()) {
+        throw new AppendException(
+            AppendException.Reason.WRONG_VERSION,
+            "the stream ends before version " + which.from() + ": events may have been lost",
+            versions.next());
+      }
+      long first = versions.deletedBefore();
+      boolean isDue = first > told && first >= which.from();
+      return isDue ? new Held<>(upToDeletion(which, held.value(), first), held.release()) : held;
+    } catch (IOException | RuntimeException e) {
+      held.close();
+      throw e;
+    }
+  }
+
+  /** The events before a deletion if there are any, else the deletion. */
+  private Page upToDeletion(Selection which, Page page, long first) {
+    List<Event> earlier = page.events().stream().filter(event -> event.version() < first).toList();
+    if (!earlier.isEmpty()) {
+      return new Page(earlier, which.after(earlier.getLast()).from(), false);
+    }
+    told = first;
+    Event deletion = new Event(-1, stream, first, "", "", 0, Bytes.EMPTY, "", true);
+    return new Page(List.of(deletion), first, false);
+  }
+}

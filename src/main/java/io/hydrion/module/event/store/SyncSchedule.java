@@ -1,0 +1,76 @@
+package io.hydrion.module.event.store;
+
+import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.module.event.segment.SegmentWriter;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Schedules the syncs that appends do not wait for, as often as the durability requires, and at
+ * least once a second on replicas. Everything except the syncs themselves runs on the appending
+ * thread.
+ */
+final class SyncSchedule {
+  private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(1);
+
+  private final SyncPolicy durability;
+  private final long intervalNs;
+  private final SegmentWriter writer;
+  private final Clock clock;
+  private final EventStoreThreads threads;
+
+  /** How many bytes have been written since the last sync was asked for. */
+  private long bytes;
+
+  /** When the next sync is due, if there are unsynced bytes. */
+  private long dueNs;
+
+  private volatile boolean isSyncing;
+
+  SyncSchedule(
+      SyncPolicy durability, SegmentWriter writer, Clock clock, EventStoreThreads threads) {
+    this.durability = durability;
+    intervalNs = durability.isSyncedEach() ? IDLE_NS : durability.interval().toNanos();
+    this.writer = writer;
+    this.clock = clock;
+    this.threads = threads;
+  }
+
+  /** Records bytes that were acknowledged without a sync. */
+  void written(int count) {
+    dueNs = bytes == 0 ? clock.nanos() + intervalNs : dueNs;
+    bytes += count;
+  }
+
+  /** The time until the next sync is due. */
+  long nanosLeft() {
+    return bytes == 0 ? IDLE_NS : Math.max(1, dueNs - clock.nanos());
+  }
+
+  /** Asks for a sync if one is due; waits for it when the last one is not over yet. */
+  void syncIfDue() {
+    if (bytes == 0 || (bytes < durability.bytes() && clock.nanos() - dueNs < 0)) {
+      return;
+    }
+    bytes = 0;
+    if (isSyncing) {
+      sync();
+    } else {
+      isSyncing = true;
+      threads.sync(
+          () -> {
+            sync();
+            isSyncing = false;
+          });
+    }
+  }
+
+  private void sync() {
+    try {
+      writer.sync();
+    } catch (IOException e) {
+      // The writer has failed; the next request gets the error.
+    }
+  }
+}

@@ -1,0 +1,130 @@
+package io.hydrion.module.json;
+
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/** A short value, or the name of a member: a range of canonical text. Equal if the text is. */
+public final class FlatJson implements Json {
+  static final FlatJson TRUE = ascii("true");
+  static final FlatJson FALSE = ascii("false");
+  static final FlatJson NULL = ascii("null");
+
+  /** This object, and the header and padding of its array. */
+  static final int OVERHEAD = 44;
+
+  private static final long SEED = SeededHash.newSeed();
+
+  final byte[] text;
+  final int start;
+  final int end;
+
+  FlatJson(byte[] text, int start, int end) {
+    this.text = text;
+    this.start = start;
+    this.end = end;
+  }
+
+  FlatJson(byte[] text) {
+    this(text, 0, text.length);
+  }
+
+  static FlatJson ascii(String text) {
+    return new FlatJson(Bytes.of(text));
+  }
+
+  /** Where the string ends that begins at an offset, after its quote. */
+  static int endOfString(byte[] text, int start) {
+    int at = start + 1;
+    for (byte c; (c = text[at++]) != '"'; ) {
+      if (c == '\\') {
+        at++;
+      }
+    }
+    return at;
+  }
+
+  /** Where a member ends, given its start or its value's: at the next comma outside it. */
+  static int endOfMember(byte[] text, int start, int limit) {
+    int at = start;
+    for (int depth = 0; at < limit; ) {
+      byte c = text[at];
+      if (c == '"') {
+        at = endOfString(text, at);
+        continue;
+      } else if (c == ',' && depth == 0) {
+        break;
+      } else if (c == '[' || c == '{') {
+        depth++;
+      } else if (c == ']' || c == '}') {
+        depth--;
+      }
+      at++;
+    }
+    return at;
+  }
+
+  @Override
+  public JsonKind kind() {
+    return switch (text[start]) {
+      case '{' -> JsonKind.OBJECT;
+      case '[' -> JsonKind.ARRAY;
+      case '"' -> JsonKind.STRING;
+      case 't', 'f' -> JsonKind.BOOLEAN;
+      case 'n' -> JsonKind.NULL;
+      default -> has('.') || has('e') ? JsonKind.NUMBER : JsonKind.INTEGER;
+    };
+  }
+
+  private boolean has(char c) {
+    return Bytes.indexOf(text, start, end, c) >= 0;
+  }
+
+  @Override
+  public int length() {
+    return end - start;
+  }
+
+  @Override
+  public long bytes() {
+    return (long) OVERHEAD + length();
+  }
+
+  @Override
+  public int size(JsonBudget budget) {
+    budget.spend(length());
+    boolean isString = text[start] == '"';
+    int size = 0;
+    for (int at = start + 1; at < end - 1; size++) {
+      at = isString ? JsonStrings.endOfByte(text, at) : endOfMember(text, at, end - 1) + 1;
+    }
+    return size;
+  }
+
+  @Override
+  public void writeTo(Sink out) {
+    out.write(text, start, length());
+  }
+
+  long hash() {
+    return SeededHash.of(text, start, length(), SEED);
+  }
+
+  @Override
+  public int hashCode() {
+    return (int) hash();
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof FlatJson flat
+        && length() == flat.length()
+        && Bytes.equal(text, start, flat.text, flat.start, length());
+  }
+
+  @Override
+  public String toString() {
+    return new String(text, start, length(), StandardCharsets.UTF_8);
+  }
+}

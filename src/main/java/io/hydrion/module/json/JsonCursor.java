@@ -1,0 +1,187 @@
+package io.hydrion.module.json;
+
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Moves forward through the members of an object or the elements of an array. */
+public final class JsonCursor {
+  private final boolean hasNames;
+  private final JsonBudget budget;
+
+  /** The subtrees after the current leaf, the nearest last. */
+  private final List<Rope> ahead = new ArrayList<>();
+
+  // What is left of the current leaf: `at` is the byte before its next member.
+  private byte[] text = Bytes.EMPTY;
+  private int at;
+  private int end;
+  private @Nullable LongJson tail;
+
+  /** The index after the current leaf; -1 in a flat value, whose size is not known. */
+  private int endIndex = -1;
+
+  // The member that has been passed last; it ends at `at`.
+  private int index = -1;
+  private int memberStart;
+  private int valueStart;
+
+  /** Begins before the first member. A value that is not an object or array has none. */
+  public JsonCursor(Json value, JsonBudget budget) {
+    this.budget = budget;
+    JsonKind kind = value.kind();
+    hasNames = kind == JsonKind.OBJECT;
+    if (kind.isContainer() && value.length() > 2) {
+      switch (value) {
+        case LongJson rope -> ahead.add(rope.content());
+        case FlatJson flat -> {
+          text = flat.text;
+          at = flat.start;
+          end = flat.end - 1;
+        }
+      }
+    }
+  }
+
+  /** Moves to the next member, if there is one. */
+  public boolean next() {
+    while (at == end) {
+      if (ahead.isEmpty()) {
+        return false;
+      }
+      enter(ahead.removeLast());
+    }
+    passMember();
+    return true;
+  }
+
+  /** Moves a new cursor to the member with a name, if there is one. */
+  public boolean find(FlatJson name) {
+    assert index == -1;
+    return hasNames
+        && (ahead.isEmpty() ? findInLeaf(name) : find(ahead.removeLast(), name, name.hash()));
+  }
+
+  private boolean find(Rope rope, FlatJson name, long hash) {
+    Rope rest = rope;
+    for (; rest instanceof Rope.Branch branch; rest = branch.right) {
+      if (find(branch.left, name, hash)) {
+        ahead.addFirst(branch.right);
+        return true;
+      }
+    }
+    budget.spend(JsonBudget.VISIT);
+    if (!NameFilter.mayContain(((Rope.Leaf) rest).names, hash)) {
+      index += rest.size;
+      return false;
+    }
+    enter(rest);
+    return findInLeaf(name);
+  }
+
+  private boolean findInLeaf(FlatJson name) {
+    while (at < end) {
+      passMember();
+      if (valueStart - 1 - memberStart == name.length()
+          && Bytes.equal(text, memberStart, name.text, name.start, name.length())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Passes the members before an index, so that {@link #next} moves to it. */
+  public void skipUntil(int target) {
+    advance(target, null);
+  }
+
+  /** As {@link #skipUntil}, and adds those members to a builder. */
+  public void copyUntil(int target, JsonBuilder to) {
+    advance(target, to);
+  }
+
+  /** Adds all members that have not been passed to a builder. */
+  public void copyRest(JsonBuilder to) {
+    advance(Integer.MAX_VALUE, to);
+  }
+
+  private void advance(int target, @Nullable JsonBuilder to) {
+    while (index + 1 < target && (at < end || !ahead.isEmpty())) {
+      if (at < end) {
+        advanceInLeaf(target, to);
+        continue;
+      }
+      Rope rope = ahead.removeLast();
+      if (index + rope.size >= target) {
+        enter(rope);
+      } else {
+        index += rope.size;
+        if (to != null) {
+          to.addRope(rope);
+        }
+      }
+    }
+  }
+
+  private void advanceInLeaf(int target, @Nullable JsonBuilder to) {
+    int from = at;
+    int fromIndex = index;
+    if (endIndex >= 0 && endIndex <= target) {
+      at = end;
+      index = endIndex - 1;
+    }
+    for (; at < end && index + 1 < target; index++) {
+      at = FlatJson.endOfMember(text, at + 1, end);
+    }
+    budget.spend(at - from);
+    if (to != null) {
+      to.addText(text, from + 1, at, index - fromIndex);
+    }
+  }
+
+  private void enter(Rope rope) {
+    budget.spend(JsonBudget.VISIT);
+    switch (rope) {
+      case Rope.Branch branch -> {
+        ahead.add(branch.right);
+        ahead.add(branch.left);
+      }
+      case Rope.Leaf leaf -> {
+        text = leaf.text;
+        at = 0;
+        end = text.length;
+        tail = leaf.tail;
+        endIndex = index + 1 + leaf.size;
+      }
+    }
+  }
+
+  private void passMember() {
+    memberStart = at + 1;
+    valueStart = hasNames ? FlatJson.endOfString(text, memberStart) + 1 : memberStart;
+    at = FlatJson.endOfMember(text, valueStart, end);
+    index++;
+    budget.spend(at - memberStart + 1L);
+  }
+
+  /** The index of the member that {@link #next} or {@link #find} has moved to. */
+  public int index() {
+    return index;
+  }
+
+  /** The name of that member of an object. */
+  public FlatJson name() {
+    assert hasNames;
+    return new FlatJson(text, memberStart, valueStart - 1);
+  }
+
+  public Json value() {
+    return tail != null ? tail : new FlatJson(text, valueStart, at);
+  }
+
+  /** Adds that member to a builder, with another value. */
+  public void copyWith(Json value, JsonBuilder to) {
+    to.add(hasNames ? name() : null, value);
+  }
+}

@@ -1,0 +1,28 @@
+package io.hydrion.module.json;
+
+import java.util.Locale;
+
+/** The types of JSON values. */
+public enum JsonKind {
+  OBJECT,
+  ARRAY,
+  STRING,
+  INTEGER,
+  /** A number with a fraction or an exponent. */
+  NUMBER,
+  BOOLEAN,
+  NULL;
+
+  public boolean isContainer() {
+    return this == OBJECT || this == ARRAY;
+  }
+
+  public boolean isNumeric() {
+    return this == INTEGER || this == NUMBER;
+  }
+
+  /** Its name in replies. */
+  public String label() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+}

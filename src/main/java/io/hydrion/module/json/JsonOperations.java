@@ -1,0 +1,180 @@
+package io.hydrion.module.json;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+
+/** What can be made of values; none of them is changed. */
+public final class JsonOperations {
+  /** The heap for a member in a map, in bytes. */
+  private static final int ENTRY_BYTES = 112;
+
+  /** From this size on, a patch is applied in one pass instead of member by member. */
+  private static final int LARGE_PATCH = 16;
+
+  private JsonOperations() {}
+
+  /** An empty object, array or string. */
+  public static Json empty(JsonKind kind) {
+    return new FlatJson(LongJson.delimiters(kind));
+  }
+
+  /** Two strings, or two arrays, as one. */
+  public static Json concat(Json first, Json second, JsonBudget budget) {
+    JsonBuilder result = new JsonBuilder(first.kind(), budget);
+    result.addAll(first);
+    result.addAll(second);
+    return result.build();
+  }
+
+  /** The elements of an array from one index up to, but without, another. */
+  public static Json slice(Json array, int from, int to, JsonBudget budget) {
+    JsonBuilder result = new JsonBuilder(array.kind(), budget);
+    JsonCursor elements = new JsonCursor(array, budget);
+    elements.skipUntil(from);
+    elements.copyUntil(to, result);
+    return result.build();
+  }
+
+  /** An array or object with the content of another in place of a range of its own. */
+  public static Json splice(Json container, int from, int to, Json inserted, JsonBudget budget) {
+    JsonBuilder result = new JsonBuilder(container.kind(), budget);
+    JsonCursor members = new JsonCursor(container, budget);
+    members.copyUntil(from, result);
+    result.addAll(inserted);
+    members.skipUntil(to);
+    members.copyRest(result);
+    return result.build();
+  }
+
+  /** An object with one more member, whose name is new. */
+  public static Json withMember(Json object, FlatJson name, Json value, JsonBudget budget) {
+    JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
+    result.addAll(object);
+    result.add(name, value);
+    return result.build();
+  }
+
+  /** Applies a merge patch (RFC 7396). */
+  public static Json merge(Json target, Json patch, JsonBudget budget) {
+    if (patch.kind() != JsonKind.OBJECT) {
+      return patch;
+    }
+    Json result = target.kind() == JsonKind.OBJECT ? target : empty(JsonKind.OBJECT);
+    if (result instanceof FlatJson || patch.size(budget) >= LARGE_PATCH) {
+      return mergeInOnePass(result, patch, budget);
+    }
+    for (JsonCursor change = new JsonCursor(patch, budget); change.next(); ) {
+      JsonCursor old = new JsonCursor(result, budget);
+      boolean exists = old.find(change.name());
+      JsonBuilder member = new JsonBuilder(JsonKind.OBJECT, budget);
+      addMerged(
+          member, change.name(), exists ? old.value() : Json.ofNull(), change.value(), budget);
+      int end = old.index() + 1;
+      result = splice(result, exists ? end - 1 : end, end, member.build(), budget);
+    }
+    return result;
+  }
+
+  private static Json mergeInOnePass(Json target, Json patch, JsonBudget budget) {
+    Map<FlatJson, Json> changes = new LinkedHashMap<>();
+    for (JsonCursor change = new JsonCursor(patch, budget); change.next(); ) {
+      budget.spend(4 * JsonBudget.VISIT);
+      budget.hold(ENTRY_BYTES);
+      changes.put(change.name(), change.value());
+    }
+    long held = (long) ENTRY_BYTES * changes.size();
+    JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
+    for (JsonCursor old = new JsonCursor(target, budget); old.next(); ) {
+      if (changes.remove(old.name()) instanceof Json change) {
+        addMerged(result, old.name(), old.value(), change, budget);
+      } else {
+        result.add(old.name(), old.value());
+      }
+    }
+    changes.forEach((name, change) -> addMerged(result, name, Json.ofNull(), change, budget));
+    budget.release(held);
+    return result.build();
+  }
+
+  private static void addMerged(
+      JsonBuilder to, FlatJson name, Json old, Json change, JsonBudget budget) {
+    if (change.kind() != JsonKind.NULL) {
+      to.add(name, merge(old, change, budget));
+    }
+  }
+
+  /**
+   * Gives each name of an object that has just been read its first place and its last value. Only
+   * the names that a filter suspects are kept, since a set of all would be larger than the object.
+   */
+  static Json withoutDuplicates(Json object, int size, JsonBudget budget) {
+    if (size < 2) {
+      return object;
+    }
+    long filterBytes = (long) Long.BYTES * NameFilter.words(size);
+    budget.hold(filterBytes);
+    long[] seen = new long[NameFilter.words(size)];
+    Map<FlatJson, Json> suspects = new HashMap<>();
+    for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
+      long hash = member.name().hash();
+      if (NameFilter.mayContain(seen, hash)
+          && suspects.put(member.name(), member.value()) == null) {
+        budget.hold(2 * ENTRY_BYTES);
+      }
+      NameFilter.add(seen, hash);
+    }
+    Json result = suspects.isEmpty() ? object : withLastValues(object, suspects, budget);
+    budget.release(filterBytes + 2L * ENTRY_BYTES * suspects.size());
+    return result;
+  }
+
+  private static Json withLastValues(Json object, Map<FlatJson, Json> last, JsonBudget budget) {
+    JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, budget);
+    JsonCursor kept = new JsonCursor(object, budget);
+    Set<FlatJson> placed = new HashSet<>();
+    for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
+      if (last.get(member.name()) instanceof Json value) {
+        boolean isFirst = placed.add(member.name());
+        if (!isFirst || !value.equals(member.value())) {
+          kept.copyUntil(member.index(), result);
+          kept.skipUntil(member.index() + 1);
+          if (isFirst) {
+            result.add(member.name(), value);
+          }
+        }
+      }
+    }
+    kept.copyRest(result);
+    return result.build();
+  }
+
+  /** Whether values are equal, in whatever order their members are; 1 is not 1.0. */
+  public static boolean areEqual(Json a, Json b, JsonBudget budget) {
+    budget.spend(JsonBudget.VISIT);
+    JsonKind kind = a.kind();
+    if (a.length() != b.length() || kind != b.kind()) {
+      return false;
+    } else if (kind == JsonKind.STRING) {
+      return Arrays.equals(JsonStrings.content(a, budget), JsonStrings.content(b, budget));
+    } else if (!kind.isContainer()) {
+      return a.equals(b);
+    }
+    JsonCursor parallel = new JsonCursor(b, budget);
+    for (JsonCursor member = new JsonCursor(a, budget); member.next(); ) {
+      JsonCursor other = parallel;
+      boolean exists = other.next();
+      if (exists && kind == JsonKind.OBJECT && !member.name().equals(other.name())) {
+        other = new JsonCursor(b, budget);
+        exists = other.find(member.name());
+      }
+      if (!exists || !areEqual(member.value(), other.value(), budget)) {
+        return false;
+      }
+    }
+    return true; // with more members, b would be longer
+  }
+}

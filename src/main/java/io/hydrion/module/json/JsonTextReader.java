@@ -1,0 +1,133 @@
+package io.hydrion.module.json;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonLocation;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/** Reads JSON text (RFC 8259) in UTF-8. Of members with the same name, the last counts. */
+public final class JsonTextReader {
+  private static final JsonFactory FACTORY =
+      JsonFactory.builder()
+          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES) // clients would fill its table
+          .streamReadConstraints(
+              StreamReadConstraints.builder()
+                  .maxStringLength(2 * StringCutter.PART) // it bounds the buffer for any token
+                  .maxNameLength(Json.NAME_MAX)
+                  .build())
+          .build();
+
+  private final JsonBudget budget;
+  private final JsonStrings.Encoder strings;
+  private final StringCutter text;
+  private final int depthMax;
+
+  private JsonTextReader(InputStream in, int depthMax, JsonBudget budget) {
+    this.depthMax = depthMax;
+    text = new StringCutter(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
+    this.budget = budget;
+    strings = new JsonStrings.Encoder(budget);
+  }
+
+  /**
+   * Reads the value of an argument.
+   *
+   * @throws JsonException when the text is anything else, or exceeds a limit
+   */
+  public static Json read(byte[] a, int off, int len, JsonBudget budget) {
+    if (Bytes.isLong(a, off, len)) {
+      return new FlatJson(Bytes.copy(a, off, len));
+    }
+    try {
+      return read(new ByteArrayInputStream(a, off, len), Json.ARGUMENT_DEPTH_MAX, budget);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** As above, for a saved document. */
+  public static Json read(InputStream in, JsonBudget budget) throws IOException {
+    return read(in, Json.DEPTH_MAX, budget);
+  }
+
+  private static Json read(InputStream in, int depthMax, JsonBudget budget) throws IOException {
+    JsonTextReader reader = new JsonTextReader(in, depthMax, budget);
+    try (JsonParser parser = FACTORY.createParser(reader.text)) {
+      parser.nextToken();
+      Json value = reader.value(parser, 0);
+      if (parser.nextToken() != null) {
+        throw invalid("trailing characters", parser.currentTokenLocation());
+      }
+      return value;
+    } catch (CharacterCodingException e) {
+      throw new JsonException("Couldn't parse as UTF-8 string");
+    } catch (JsonProcessingException e) {
+      // The rest of Jackson's message is advice on its own settings.
+      throw invalid(e.getOriginalMessage().split(": | \\(", 2)[0], e.getLocation());
+    }
+  }
+
+  private static JsonException invalid(String reason, @Nullable JsonLocation at) {
+    String place = at == null ? "" : " at line " + at.getLineNr() + " column " + at.getColumnNr();
+    return new JsonException("invalid JSON: " + reason + place);
+  }
+
+  private Json value(JsonParser parser, int depth) throws IOException {
+    return switch (parser.currentToken()) {
+      case START_OBJECT -> object(parser, depth + 1);
+      case START_ARRAY -> array(parser, depth + 1);
+      case VALUE_STRING -> string(parser);
+      case VALUE_NUMBER_INT ->
+          parser.getNumberType() == JsonParser.NumberType.BIG_INTEGER
+              ? JsonNumbers.ofInteger(parser.getBigIntegerValue())
+              : Json.of(parser.getLongValue());
+      case VALUE_NUMBER_FLOAT -> JsonNumbers.ofDouble(parser.getDoubleValue());
+      case VALUE_TRUE, VALUE_FALSE -> Json.of(parser.getBooleanValue());
+      case VALUE_NULL -> Json.ofNull();
+      case null, default -> throw invalid("expected a value", parser.currentLocation());
+    };
+  }
+
+  private Json object(JsonParser parser, int depth) throws IOException {
+    Json.checkDepth(depth, depthMax);
+    JsonBuilder object = new JsonBuilder(JsonKind.OBJECT, budget);
+    int size = 0;
+    for (; parser.nextToken() != JsonToken.END_OBJECT; size++) {
+      FlatJson name = JsonStrings.name(parser.currentName());
+      parser.nextToken();
+      object.add(name, value(parser, depth));
+    }
+    return JsonOperations.withoutDuplicates(object.build(), size, budget);
+  }
+
+  private Json array(JsonParser parser, int depth) throws IOException {
+    Json.checkDepth(depth, depthMax);
+    JsonBuilder array = new JsonBuilder(JsonKind.ARRAY, budget);
+    while (parser.nextToken() != JsonToken.END_ARRAY) {
+      array.add(value(parser, depth));
+    }
+    return array.build();
+  }
+
+  private Json string(JsonParser parser) throws IOException {
+    parser.getText(strings);
+    while (text.isCut()) {
+      try (JsonParser part = FACTORY.createParser(text)) {
+        part.nextToken();
+        part.getText(strings);
+      }
+    }
+    return strings.finish();
+  }
+}

@@ -1,0 +1,109 @@
+package io.hydrion.module.json.path;
+
+import io.hydrion.module.json.FlatJson;
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonException;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonOperations;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A JSONPath, which begins with {@code $}, or a legacy path. Only the roots are thread-safe. */
+public final class JsonPath {
+  /** The maximum length of a path in bytes. */
+  public static final int LENGTH_MAX = Json.NAME_MAX;
+
+  public static final JsonPath LEGACY_ROOT = new JsonPath(".", List.of());
+  private static final JsonPath ROOT = new JsonPath("$", List.of());
+
+  private final String text;
+  private final List<PathSelector> steps;
+
+  private JsonPath(String text, List<PathSelector> steps) {
+    this.text = text;
+    this.steps = steps;
+  }
+
+  /**
+   * Parses a path.
+   *
+   * @throws JsonException when it is invalid
+   */
+  public static JsonPath parse(String text) {
+    return switch (text) {
+      case "$" -> ROOT;
+      case "." -> LEGACY_ROOT;
+      default -> new JsonPath(text, PathParser.parse(text, isLegacy(text)));
+    };
+  }
+
+  /** Whether a text is no JSONPath. {@code $ref}, for one, is the name of a member. */
+  public static boolean isLegacy(String text) {
+    return !text.equals("$") && !text.startsWith("$.") && !text.startsWith("$[");
+  }
+
+  /** Whether commands reply for one match instead of all. */
+  public boolean isLegacy() {
+    return isLegacy(text);
+  }
+
+  public boolean isRoot() {
+    return steps.isEmpty();
+  }
+
+  /** Passes on the matches in a document. */
+  public void forEach(Json document, JsonBudget budget, Consumer<PathMatch> to) {
+    new PathSelector.Search(document, budget).follow(steps, 0, PathMatch.root(document), to);
+  }
+
+  /** The matches in a document, ready to be changed. */
+  public PathEdit find(Json document, JsonBudget budget) {
+    return new PathEdit(document, this, budget, match -> true);
+  }
+
+  /**
+   * Adds a member to a document in which this path has no match.
+   *
+   * @return the new document; null if it has no object for the member
+   * @throws JsonException unless the path has only names and indexes, and ends with a name
+   */
+  public @Nullable Json create(Json document, Json value, JsonBudget budget) {
+    if (!isStatic()) {
+      throw new JsonException("wrong static path");
+    }
+    if (!(steps.getLast() instanceof PathSelector.Name(FlatJson name))) {
+      throw new JsonException("array index out of range");
+    }
+    PathEdit parents = parentObjects(document, budget);
+    if (parents.size() == 0) {
+      return null;
+    }
+    Json.checkDepth(steps.size() + value.depth());
+    return parents.outermost((i, object) -> JsonOperations.withMember(object, name, value, budget));
+  }
+
+  /** Whether a value can be set here: there is a match, or {@link #create} would make one. */
+  public boolean hasPlaceIn(Json document, JsonBudget budget) {
+    return find(document, budget).size() > 0
+        || (isStatic()
+            && steps.getLast() instanceof PathSelector.Name
+            && parentObjects(document, budget).size() > 0);
+  }
+
+  private boolean isStatic() {
+    return steps.stream()
+        .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
+  }
+
+  private PathEdit parentObjects(Json document, JsonBudget budget) {
+    JsonPath parent = new JsonPath(text, steps.subList(0, steps.size() - 1));
+    return new PathEdit(document, parent, budget, match -> match.value().kind() == JsonKind.OBJECT);
+  }
+
+  @Override
+  public String toString() {
+    return text;
+  }
+}

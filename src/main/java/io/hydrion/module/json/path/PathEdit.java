@@ -1,0 +1,146 @@
+package io.hydrion.module.json.path;
+
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonBuilder;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.PagedInts;
+import it.unimi.dsi.fastutil.Arrays;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Makes the successor of a document, in which matches are replaced, in one pass. */
+public final class PathEdit {
+  /** What becomes of a match. */
+  @FunctionalInterface
+  public interface Change {
+    /**
+     * Returns the new value: the old one to keep it, or null to delete a member.
+     *
+     * @param match how many were found before it
+     */
+    @Nullable Json apply(int match, Json value);
+  }
+
+  private record Pass(Change change, boolean changesAll) {}
+
+  /** Ends a location. It is less than any index, so a value is sorted before those within it. */
+  private static final int END = -1;
+
+  private final Json document;
+  private final JsonBudget budget;
+
+  /** For each match its number, the indexes that lead to it from the root, and {@link #END}. */
+  private final PagedInts locations;
+
+  /** Where each match is in {@link #locations}; sorted in the order of the document. */
+  private final PagedInts targets;
+
+  /** Finds the matches of a path that pass a filter. Each takes 12 bytes, and 4 for each level. */
+  public PathEdit(Json document, JsonPath path, JsonBudget budget, Predicate<PathMatch> filter) {
+    this.document = document;
+    this.budget = budget;
+    locations = new PagedInts(budget);
+    targets = new PagedInts(budget);
+    path.forEach(
+        document,
+        budget,
+        match -> {
+          if (filter.test(match)) {
+            add(match);
+          }
+        });
+    Arrays.mergeSort(0, size(), this::compare, this::swap);
+  }
+
+  private void add(PathMatch match) {
+    budget.spend(2L * JsonBudget.VISIT + match.depth());
+    targets.add(locations.size());
+    locations.add(size() - 1);
+    for (int index : match.location()) {
+      locations.add(index);
+    }
+    locations.add(END);
+  }
+
+  private int numberOf(int target) {
+    return locations.get(targets.get(target));
+  }
+
+  private int indexOf(int target, int depth) {
+    return locations.get(targets.get(target) + 1 + depth);
+  }
+
+  private int compare(int a, int b) {
+    int depth = 0;
+    while (indexOf(a, depth) == indexOf(b, depth) && indexOf(a, depth) != END) {
+      depth++;
+    }
+    return Integer.compare(indexOf(a, depth), indexOf(b, depth));
+  }
+
+  private void swap(int a, int b) {
+    budget.spend(1);
+    int old = targets.get(a);
+    targets.set(a, targets.get(b));
+    targets.set(b, old);
+  }
+
+  /** The number of matches. */
+  public int size() {
+    return targets.size();
+  }
+
+  /**
+   * Changes each match as often as it was found, and after the matches within it.
+   *
+   * @return the same document if nothing has changed
+   */
+  public Json all(Change change) {
+    return Objects.requireNonNull(edit(document, 0, 0, size(), new Pass(change, true)));
+  }
+
+  /** As {@link #all}, but changes each match once, and none that is within another. */
+  public Json outermost(Change change) {
+    return Objects.requireNonNull(edit(document, 0, 0, size(), new Pass(change, false)));
+  }
+
+  /** Applies a range of the targets, which are this value or within it. */
+  private @Nullable Json edit(Json value, int depth, int from, int to, Pass pass) {
+    int inner = from;
+    while (inner < to && indexOf(inner, depth) == END) {
+      inner++;
+    }
+    if (inner > from && !pass.changesAll) {
+      return pass.change.apply(numberOf(from), value);
+    }
+    Json result = inner < to ? editMembers(value, depth, inner, to, pass) : value;
+    for (int i = from; i < inner && result != null; i++) {
+      result = pass.change.apply(numberOf(i), result);
+    }
+    return result;
+  }
+
+  private Json editMembers(Json container, int depth, int from, int to, Pass pass) {
+    JsonBuilder result = new JsonBuilder(container.kind(), budget);
+    JsonCursor member = new JsonCursor(container, budget);
+    boolean hasChanged = false;
+    for (int start = from, end = from; start < to; start = end) {
+      int index = indexOf(start, depth);
+      while (end < to && indexOf(end, depth) == index) {
+        end++;
+      }
+      member.copyUntil(index, result);
+      member.next();
+      Json old = member.value();
+      Json edited = edit(old, depth + 1, start, end, pass);
+      hasChanged |= edited != old;
+      if (edited != null) {
+        member.copyWith(edited, result);
+      }
+    }
+    member.copyRest(result);
+    return hasChanged ? result.build() : container;
+  }
+}

@@ -1,0 +1,129 @@
+package io.hydrion.module.json.path;
+
+import io.hydrion.module.json.FlatJson;
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.JsonKind;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.Consumer;
+
+/** A step of a path, which leads from one value to any number of others. */
+sealed interface PathSelector {
+  /** What all steps of a search share. */
+  record Search(Json root, JsonBudget budget) {
+    /** Passes on where the steps from {@code first} on lead. */
+    void follow(List<PathSelector> steps, int first, PathMatch from, Consumer<PathMatch> to) {
+      budget.spend(JsonBudget.VISIT);
+      if (first == steps.size()) {
+        to.accept(from);
+      } else if (from.value().kind().isContainer()) {
+        steps.get(first).select(from, this, next -> follow(steps, first + 1, next, to));
+      }
+    }
+
+    JsonCursor members(PathMatch of) {
+      budget.spend(JsonBudget.VISIT);
+      return new JsonCursor(of.value(), budget);
+    }
+  }
+
+  /** Passes on what it selects of an array or object. */
+  void select(PathMatch from, Search search, Consumer<PathMatch> to);
+
+  /** {@code .name} or {@code ['name']}. */
+  record Name(FlatJson name) implements PathSelector {
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      search.budget().spend(name.length());
+      JsonCursor member = search.members(from);
+      if (member.find(name)) {
+        to.accept(from.child(member));
+      }
+    }
+  }
+
+  /** {@code [index]}, which counts from the end if it is negative. */
+  record Index(int index) implements PathSelector {
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      if (from.value().kind() == JsonKind.ARRAY) {
+        int at = fromStart(index, from, search);
+        JsonCursor element = search.members(from);
+        element.skipUntil(at);
+        if (at >= 0 && element.next()) {
+          to.accept(from.child(element));
+        }
+      }
+    }
+  }
+
+  /** {@code [start:end:step]}, with a positive step. */
+  record Slice(int start, int end, int step) implements PathSelector {
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      int limit = from.value().kind() == JsonKind.ARRAY ? fromStart(end, from, search) : 0;
+      JsonCursor element = search.members(from);
+      for (long at = Math.max(0, fromStart(start, from, search)); at < limit; at += step) {
+        element.skipUntil((int) at);
+        if (!element.next()) {
+          return;
+        }
+        to.accept(from.child(element));
+      }
+    }
+  }
+
+  private static int fromStart(int index, PathMatch array, Search search) {
+    return index < 0 ? index + array.value().size(search.budget()) : index;
+  }
+
+  /** {@code [?(condition)]}, and {@code *}, whose condition always holds. */
+  record Filter(PathCondition condition) implements PathSelector {
+    static final Filter WILDCARD = new Filter((value, search) -> true);
+
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      for (JsonCursor member = search.members(from); member.next(); ) {
+        if (condition.holds(member.value(), search)) {
+          to.accept(from.child(member));
+        }
+      }
+    }
+  }
+
+  /** {@code [a,b]}. */
+  record Union(List<PathSelector> selectors) implements PathSelector {
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      search.budget().spend((long) JsonBudget.VISIT * selectors.size());
+      for (PathSelector selector : selectors) {
+        selector.select(from, search, to);
+      }
+    }
+  }
+
+  /** {@code ..} and a selector, which applies to a value and then to all that it contains. */
+  record Descendants(PathSelector selector) implements PathSelector {
+    private record Level(PathMatch container, JsonCursor member) {}
+
+    // Without recursion: each filter that is nested in this could descend from the root again.
+    @Override
+    public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
+      selector.select(from, search, to);
+      Deque<Level> levels = new ArrayDeque<>();
+      levels.push(new Level(from, search.members(from)));
+      while (levels.peek() instanceof Level(PathMatch container, JsonCursor member)) {
+        if (!member.next()) {
+          levels.pop();
+        } else if (member.value().kind().isContainer()) {
+          PathMatch child = container.child(member);
+          selector.select(child, search, to);
+          levels.push(new Level(child, search.members(child)));
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,281 @@
+package io.hydrion.module.json.service;
+
+import static io.hydrion.module.json.service.JsonCall.handler;
+import static io.hydrion.module.json.service.JsonCall.row;
+import static io.hydrion.module.json.service.JsonCall.rowWithoutKey;
+import static io.hydrion.protocol.spec.CommandFlags.*;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.module.json.FlatJson;
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonBuilder;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.JsonFormat;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonOperations;
+import io.hydrion.module.json.JsonStrings;
+import io.hydrion.module.json.path.JsonPath;
+import io.hydrion.module.json.service.JsonCall.Wanted;
+import io.hydrion.store.Entry;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** The JSON.* commands that read values of any type, and objects. */
+public final class JsonReadCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "JSON.GET",
+                  -2,
+                  "1.0.0",
+                  READONLY,
+                  "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]")
+              .summary("Returns values of a JSON document as text.")
+              .run(handler(JsonReadCommands::get)),
+          rowWithoutKey("JSON.MGET", -3, "1.0.0", READONLY, "key [key ...] path")
+              .keys(1, -2, 1, "RO ACCESS")
+              .summary("Returns the values at one path in several JSON documents.")
+              .run(handler(JsonReadCommands::getMany)),
+          row("JSON.RESP", -2, "1.0.0", READONLY, "key [path]")
+              .summary("Returns values of a JSON document in the types of RESP.")
+              .run(handler(JsonReadCommands::resp)),
+          row("JSON.TYPE", -2, "1.0.0", READONLY, "key [path]")
+              .summary("Returns the types of values in a JSON document.")
+              .run(handler(JsonReadCommands::type)),
+          row("JSON.OBJKEYS", -2, "1.0.0", READONLY, "key [path]")
+              .summary("Returns the names of the members of JSON objects.")
+              .run(handler(JsonReadCommands::objectKeys)),
+          row("JSON.OBJLEN", -2, "1.0.0", READONLY, "key [path]")
+              .summary("Counts the members of JSON objects.")
+              .run(handler(JsonReadCommands::objectLength)),
+          debug());
+
+  /** The heap for a value in a list or map, in bytes. */
+  private static final int ENTRY_BYTES = 96;
+
+  private JsonReadCommands() {}
+
+  private static CommandDefinition debug() {
+    CommandDefinition debug =
+        rowWithoutKey("JSON.DEBUG", -2, "1.0.0", 0, "")
+            .summary("Inspects JSON documents.")
+            .container();
+    debug
+        .sub("MEMORY", -3, "1.0.0", READONLY | MODULE, "key [path]")
+        .keys(2, 2, 1, "RO ACCESS")
+        .complexity("O(N), N = the values that the path visits")
+        .summary("Returns the bytes that values of a JSON document take.")
+        .run(handler(JsonReadCommands::memory));
+    debug
+        .help("1.0.0")
+        .run(
+            Help.of(
+                "JSON.DEBUG",
+                "MEMORY <key> [<path>]\n    Return the bytes that the values at a path take."));
+    return debug;
+  }
+
+  private static void get(JsonCall call) {
+    Request request = call.request;
+    byte[] indent = Bytes.EMPTY;
+    byte[] newline = Bytes.EMPTY;
+    byte[] space = Bytes.EMPTY;
+    JsonReplyFormat replyFormat = JsonReplyFormat.STRING;
+    IntArrayList paths = new IntArrayList();
+    for (int i = 2; i < request.argc(); i++) {
+      if (request.is(i, "indent")) {
+        indent = operand(call, ++i);
+      } else if (request.is(i, "newline")) {
+        newline = operand(call, ++i);
+      } else if (request.is(i, "space")) {
+        space = operand(call, ++i);
+      } else if (JsonReplyFormat.isAt(request, i)) {
+        replyFormat = JsonReplyFormat.parse(request, ++i, JsonReplyFormat.STRING);
+        if (paths.isEmpty()) { // after a path, Redis ignores it in RESP2
+          JsonReplyFormat.requireResp3(call.out);
+        }
+      } else if (!request.is(i, "noescape")) { // which old clients send; nothing is escaped in vain
+        call.budget.hold(ENTRY_BYTES + (long) request.length(i));
+        paths.add(i);
+      }
+    }
+    Json document = call.document(request.readKey(1));
+    if (document == null) {
+      call.out.nil();
+      return;
+    } else if (replyFormat != JsonReplyFormat.STRING && call.out.isResp3()) {
+      replyExpanded(call, document, paths, replyFormat);
+      return;
+    }
+    Json result =
+        switch (paths.size()) {
+          case 0 -> document;
+          case 1 -> values(call, document, call.path(paths.getInt(0)));
+          default -> valuesByPath(call, document, paths);
+        };
+    JsonFormat format = new JsonFormat(indent, newline, space);
+    JsonReplies.text(call.out, result, format, format.measure(result, call.budget));
+  }
+
+  /** Replies an array of matches for each path. */
+  private static void replyExpanded(
+      JsonCall call, Json document, IntArrayList paths, JsonReplyFormat format) {
+    JsonBuilder all = new JsonBuilder(JsonKind.ARRAY, call.budget);
+    if (paths.isEmpty()) {
+      all.add(call.map(document, JsonPath.LEGACY_ROOT, value -> value));
+    }
+    paths.intStream().forEach(i -> all.add(call.map(document, call.path(i), value -> value)));
+    Json result = all.build();
+    call.budget.spend((long) JsonBudget.VISIT * result.length());
+    JsonReplies.members(
+        call.out, result, (out, matches) -> JsonReplies.members(out, matches, format::write));
+  }
+
+  private static byte[] operand(JsonCall call, int i) {
+    if (i == call.request.argc()) {
+      throw call.wrongArity();
+    }
+    return call.request.copy(i);
+  }
+
+  private static Json values(JsonCall call, Json document, JsonPath path) {
+    return call.query(document, path, Wanted.ANY, value -> value);
+  }
+
+  /** An object with a member for each path. One JSONPath among them makes all count as such. */
+  private static Json valuesByPath(JsonCall call, Json document, IntArrayList arguments) {
+    boolean areLegacy =
+        arguments.intStream().allMatch(i -> JsonPath.isLegacy(call.request.text(i, 2)));
+    JsonBuilder result = new JsonBuilder(JsonKind.OBJECT, call.budget);
+    Set<FlatJson> names = new HashSet<>();
+    for (int i = 0; i < arguments.size(); i++) {
+      JsonPath path = call.path(arguments.getInt(i));
+      FlatJson name = JsonStrings.name(path.toString());
+      if (names.add(name)) {
+        result.add(
+            name,
+            areLegacy ? values(call, document, path) : call.map(document, path, value -> value));
+      }
+    }
+    return result.build();
+  }
+
+  private static void getMany(JsonCall call) {
+    Request request = call.request;
+    int keys = request.argc() - 2;
+    JsonPath path = call.path(keys + 1);
+    call.budget.hold((long) ENTRY_BYTES * keys);
+    // A key that is named again is not searched again, and adds nothing to the budget.
+    Map<JsonValue, Optional<Json>> searched = new HashMap<>();
+    List<Optional<Json>> results = new ArrayList<>(keys);
+    for (int i = 1; i <= keys; i++) {
+      Entry entry = request.readKey(i);
+      results.add(
+          entry.exists()
+                  && entry.isObject()
+                  && request.db().partition(entry).object(entry) instanceof JsonValue value
+              ? searched.computeIfAbsent(value, any -> search(call, value.document(), path))
+              : Optional.empty());
+      results.getLast().ifPresent(result -> call.budget.spend(result.length()));
+    }
+    call.out.array(keys);
+    for (Optional<Json> result : results) {
+      result.ifPresentOrElse(value -> JsonReplies.text(call.out, value), call.out::nil);
+    }
+  }
+
+  private static Optional<Json> search(JsonCall call, Json document, JsonPath path) {
+    call.budget.allowFor(document.length());
+    if (path.isLegacy()) {
+      return Optional.ofNullable(call.first(document, path));
+    }
+    Json values = values(call, document, path);
+    call.budget.hold(values instanceof FlatJson ? values.bytes() : 0); // leaves have been counted
+    return Optional.of(values);
+  }
+
+  private static void resp(JsonCall call) {
+    JsonPath path = call.path(2);
+    Json document = call.document(call.request.readKey(1));
+    if (document == null) {
+      call.out.nil();
+      return;
+    }
+    Json result = values(call, document, path);
+    call.budget.spend((long) JsonBudget.VISIT * result.length());
+    if (path.isLegacy()) {
+      JsonReplies.marked(call.out, result);
+    } else {
+      JsonReplies.members(call.out, result, JsonReplies::marked);
+    }
+  }
+
+  private static void type(JsonCall call) {
+    JsonPath path = call.path(2);
+    Json document = call.document(call.request.readKey(1));
+    Json types =
+        document == null || isMissing(call, document, path)
+            ? Json.ofNull()
+            : call.query(
+                document, path, Wanted.ANY, value -> JsonStrings.name(value.kind().label()));
+    if (call.out.isResp3()) {
+      call.out.array(1);
+    }
+    JsonReplies.plain(call.out, types);
+  }
+
+  private static void objectKeys(JsonCall call) {
+    JsonPath path = call.path(2);
+    Entry entry = call.request.readKey(1);
+    Json document = path.isLegacy() ? call.document(entry) : call.existingDocument(entry);
+    if (document == null || isMissing(call, document, path)) {
+      call.out.nil();
+    } else {
+      call.requireMatch(document, path, Wanted.OBJECT);
+      call.reply(call.query(document, path, Wanted.OBJECT, object -> names(object, call.budget)));
+    }
+  }
+
+  private static void objectLength(JsonCall call) {
+    JsonPath path = call.path(2);
+    Json document = call.document(call.request.readKey(1));
+    if (document == null && !path.isLegacy()) {
+      throw JsonCall.noMatch(path, Wanted.OBJECT);
+    } else if (document == null || isMissing(call, document, path)) {
+      call.out.nil();
+    } else {
+      call.reply(call.query(document, path, Wanted.OBJECT, call::sizeOf));
+    }
+  }
+
+  private static boolean isMissing(JsonCall call, Json document, JsonPath path) {
+    return path.isLegacy() && call.first(document, path) == null;
+  }
+
+  private static Json names(Json object, JsonBudget budget) {
+    JsonBuilder names = new JsonBuilder(JsonKind.ARRAY, budget);
+    for (JsonCursor member = new JsonCursor(object, budget); member.next(); ) {
+      names.add(member.name());
+    }
+    return names.build();
+  }
+
+  private static void memory(JsonCall call) {
+    JsonPath path = call.path(3);
+    if (call.document(call.request.readKey(2)) instanceof Json document) {
+      call.reply(call.query(document, path, Wanted.ANY, value -> Json.of(value.bytes())));
+    } else {
+      call.reply(path.isLegacy() ? Json.of(0) : JsonOperations.empty(JsonKind.ARRAY));
+    }
+  }
+}

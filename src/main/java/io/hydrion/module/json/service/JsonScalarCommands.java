@@ -1,0 +1,94 @@
+package io.hydrion.module.json.service;
+
+import static io.hydrion.module.json.service.JsonCall.handler;
+import static io.hydrion.module.json.service.JsonCall.row;
+import static io.hydrion.protocol.spec.CommandFlags.*;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonNumbers;
+import io.hydrion.module.json.JsonOperations;
+import io.hydrion.module.json.path.JsonPath;
+import io.hydrion.module.json.service.JsonCall.Updated;
+import io.hydrion.module.json.service.JsonCall.Wanted;
+import java.util.List;
+import java.util.function.BinaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** The JSON.* commands for numbers, strings and booleans. */
+public final class JsonScalarCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("JSON.NUMINCRBY", 4, "1.0.0", WRITE | DENYOOM, "key path value:double")
+              .summary("Adds to numbers in a JSON document.")
+              .run(handler(call -> calculate(call, JsonNumbers::add))),
+          row("JSON.NUMMULTBY", 4, "1.0.0", WRITE | DENYOOM, "key path value:double")
+              .summary("Multiplies numbers in a JSON document.")
+              .run(handler(call -> calculate(call, JsonNumbers::multiply))),
+          row("JSON.NUMPOWBY", 4, "2.0.0", WRITE | DENYOOM, "key path value:double")
+              .summary("Raises numbers in a JSON document to a power.")
+              .run(handler(call -> calculate(call, JsonNumbers::power))),
+          row("JSON.STRAPPEND", -3, "1.0.0", WRITE | DENYOOM, "key [path] value")
+              .summary("Appends to strings in a JSON document.")
+              .run(handler(JsonScalarCommands::append)),
+          row("JSON.STRLEN", -2, "1.0.0", READONLY, "key [path]")
+              .summary("Returns the lengths of strings in a JSON document, in bytes.")
+              .run(handler(call -> call.replySizes(Wanted.STRING))),
+          row("JSON.TOGGLE", 3, "2.0.0", WRITE | DENYOOM, "key path")
+              .summary("Negates booleans in a JSON document.")
+              .run(handler(JsonScalarCommands::toggle)));
+
+  private JsonScalarCommands() {}
+
+  private static void calculate(JsonCall call, BinaryOperator<Json> operation) {
+    JsonPath path = call.path(2);
+    Json operand = call.value(3, Wanted.NUMBER);
+    List<@Nullable Json> results =
+        call.update(
+            path,
+            Wanted.NUMBER,
+            null,
+            number -> {
+              Json result = operation.apply(number, operand);
+              return new Updated(result, result);
+            });
+    if (call.out.isResp3()) {
+      if (path.isLegacy()) {
+        call.out.array(1);
+      }
+      call.replyEach(path, results, JsonReplies::plain);
+    } else if (path.isLegacy()) {
+      call.replyEach(path, results, JsonReplies::text);
+    } else {
+      JsonReplies.textOfAll(call.out, results);
+    }
+  }
+
+  private static void append(JsonCall call) {
+    call.requireAtMost(4);
+    JsonPath path = call.request.argc() == 4 ? call.path(2) : JsonPath.LEGACY_ROOT;
+    Json suffix = call.value(call.request.argc() - 1, Wanted.STRING);
+    List<@Nullable Json> lengths =
+        call.update(
+            path,
+            Wanted.STRING,
+            suffix,
+            string -> call.withSize(JsonOperations.concat(string, suffix, call.budget)));
+    call.replyEach(path, lengths, JsonReplies::plain);
+  }
+
+  private static void toggle(JsonCall call) {
+    JsonPath path = call.path(2);
+    List<@Nullable Json> results =
+        call.update(
+            path,
+            Wanted.BOOLEAN,
+            null,
+            old -> {
+              boolean value = old.equals(Json.of(false));
+              return new Updated(
+                  Json.of(value), path.isLegacy() ? Json.of(value) : Json.of(value ? 1 : 0));
+            });
+    call.replyEach(path, results, path.isLegacy() ? JsonReplies::text : JsonReplies::plain);
+  }
+}

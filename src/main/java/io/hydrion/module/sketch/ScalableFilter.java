@@ -1,0 +1,83 @@
+package io.hydrion.module.sketch;
+
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A set that may err only by saying yes, and that grows by adding sub-filters. It can be copied in
+ * chunks: a header, and then ranges of the sub-filters' joined bytes.
+ */
+public abstract class ScalableFilter extends Sketch {
+  private static final int CHUNK_MAX = 256 * 1024;
+
+  /** The outcome of adding an item. */
+  public enum Addition {
+    ADDED,
+    PRESENT,
+    FULL
+  }
+
+  private final List<PagedBytes> parts = new ArrayList<>(1);
+  private long bytes = OVERHEAD;
+
+  ScalableFilter() {}
+
+  /** False only if the item is not there. */
+  public abstract boolean mayContain(byte[] a, int off, int len, Allowance allowance);
+
+  /** The parameters and counts, as the first chunk of SCANDUMP. */
+  public abstract byte[] header();
+
+  /** How many items it holds. */
+  public abstract long size();
+
+  final void addPart(PagedBytes part) {
+    parts.add(part);
+    bytes += part.heapBytes();
+  }
+
+  final void removeLastPart() {
+    bytes -= parts.removeLast().heapBytes();
+  }
+
+  public final int subFilterCount() {
+    return parts.size();
+  }
+
+  /** The length of all sub-filters in bytes. */
+  public final long dataLength() {
+    return parts.stream().mapToLong(PagedBytes::length).sum();
+  }
+
+  @Override
+  public final long bytes() {
+    return bytes;
+  }
+
+  /** Some bytes of one sub-filter; none if there are none at this position. */
+  public final byte[] chunk(long position) {
+    long at = position;
+    for (PagedBytes part : parts) {
+      if (position >= 0 && at < part.length()) {
+        return part.copyOfRange(at, (int) Math.min(CHUNK_MAX, part.length() - at));
+      }
+      at -= part.length();
+    }
+    return Bytes.EMPTY;
+  }
+
+  /** Overwrites bytes; false unless they lie within one sub-filter. */
+  public final boolean putChunk(long position, ByteBuffer chunk) {
+    long at = position;
+    for (PagedBytes part : parts) {
+      if (position >= 0 && at >= 0 && at <= part.length() - chunk.remaining()) {
+        part.put(at, chunk);
+        return true;
+      }
+      at -= part.length();
+    }
+    return false;
+  }
+}

@@ -1,0 +1,86 @@
+package io.hydrion.module.sketch.service;
+
+import static io.hydrion.module.sketch.service.SketchAccess.allowance;
+import static io.hydrion.module.sketch.service.SketchAccess.replyEach;
+import static io.hydrion.module.sketch.service.SketchAccess.requireArity;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.ScalableFilter;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.nio.ByteBuffer;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/** What the commands of Bloom and cuckoo filters have in common. */
+final class FilterAccess {
+  static final String NOT_FOUND = "ERR not found";
+  static final String EXISTS = "ERR item exists";
+  static final String UNKNOWN_OPTION = "Unknown argument received";
+  static final String BAD_CAPACITY = "Bad capacity";
+  static final int CAPACITY_MAX = 1 << 30;
+
+  /** The cursor that comes with a header. Any other is the end of its chunk's bytes, plus this. */
+  static final int HEADER_CURSOR = 1;
+
+  private FilterAccess() {}
+
+  /** The filter at a key that has been looked up; null also for another type. */
+  static <T extends ScalableFilter> @Nullable T orNull(
+      Request request, Entry entry, Class<T> type) {
+    Object value =
+        entry.exists() && entry.isObject() ? request.db().partition(entry).object(entry) : null;
+    return type.isInstance(value) ? type.cast(value) : null;
+  }
+
+  /** Stores a new filter. Its header is logged, since directives may differ where that is read. */
+  static void storeNew(Request request, Entry entry, ScalableFilter filter, String loadCommand) {
+    request.db().setObject(entry, filter, Partition.NEVER);
+    request
+        .effect(4)
+        .word(loadCommand)
+        .argument(request, 1)
+        .number(HEADER_CURSOR)
+        .bytes(filter.header());
+  }
+
+  /** EXISTS and MEXISTS. */
+  static void exists(Request request, RespWriter out, Class<? extends ScalableFilter> type) {
+    ScalableFilter filter = orNull(request, request.readKey(1), type);
+    Allowance allowance = allowance(request);
+    IntPredicate isThere =
+        i ->
+            filter != null
+                && filter.mayContain(
+                    request.bytes(i), request.offset(i), request.length(i), allowance);
+    if (request.command().arity() > 0) {
+      out.bool(isThere.test(2));
+    } else {
+      replyEach(request, out, i -> isThere.test(i) ? 1 : 0, answer -> out.bool(answer == 1));
+    }
+  }
+
+  /** Replies the next cursor and chunk of SCANDUMP; false, without a reply, at the end. */
+  static boolean replyChunk(ScalableFilter filter, long cursor, RespWriter out) {
+    byte[] chunk = cursor == 0 ? filter.header() : filter.chunk(cursor - HEADER_CURSOR);
+    if (chunk.length > 0) {
+      out.array(2);
+      out.integer(cursor == 0 ? HEADER_CURSOR : cursor + chunk.length);
+      out.bulk(chunk);
+    }
+    return chunk.length > 0;
+  }
+
+  /** The data of LOADCHUNK. */
+  static ByteBuffer chunk(Request request) {
+    return ByteBuffer.wrap(request.bytes(3), request.offset(3), request.length(3));
+  }
+
+  /** The position of the value of an option of INSERT. */
+  static int valueAfter(Request request, int option) {
+    requireArity(request, option + 1 < request.argc());
+    return option + 1;
+  }
+}

@@ -1,0 +1,8 @@
+/**
+ * The commands of probabilistic values: BF.*, CF.*, CMS.*, TOPK.* and TDIGEST.*. They have no
+ * state, and run under the locks of their keys.
+ */
+@NullMarked
+package io.hydrion.module.sketch.service;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,64 @@
+package io.hydrion.module.table;
+
+import io.hydrion.module.table.data.Type;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A column of a schema.
+ *
+ * @param id stays the same when the column is renamed or retyped, and is never reused
+ * @param hasDictionary whether its strings get a dictionary even where they rarely repeat
+ * @param added the first version of the schema that has it
+ * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
+ * @param retyped the types it had before, the oldest first
+ */
+public record Column(
+    int id,
+    String name,
+    Type type,
+    boolean nullable,
+    boolean hasDictionary,
+    int added,
+    @Nullable Object initial,
+    List<Retyped> retyped) {
+  /** A column that any row group can read: the numbers of its rows. Its name is not UTF-8. */
+  public static final Column ROW_NUMBER =
+      new Column(-1, "" + Character.MAX_HIGH_SURROGATE, Type.I64, false, false, 1, null, List.of());
+
+  /** The type that a column had before schema version {@code until}. */
+  public record Retyped(int until, Type type) {}
+
+  public Column {
+    retyped = List.copyOf(retyped);
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof Column c
+        && id == c.id
+        && name.equals(c.name)
+        && type.equals(c.type)
+        && nullable == c.nullable
+        && hasDictionary == c.hasDictionary
+        && added == c.added
+        && Objects.deepEquals(initial, c.initial)
+        && retyped.equals(c.retyped);
+  }
+
+  @Override
+  public int hashCode() {
+    return 31 * id + name.hashCode();
+  }
+
+  /** The type it had in a version. */
+  public Type typeIn(int version) {
+    for (Retyped before : retyped) {
+      if (version < before.until) {
+        return before.type;
+      }
+    }
+    return type;
+  }
+}

@@ -1,0 +1,121 @@
+package io.hydrion.module.table;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Vector;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Rows to insert, buffered by column. Not thread-safe. */
+public final class Rows {
+  private final Schema schema;
+  private final List<ColumnBuilder> columns = new ArrayList<>();
+
+  public Rows(Schema schema) {
+    this(schema, MemoryTracker.unlimited());
+  }
+
+  public Rows(Schema schema, MemoryTracker memory) {
+    this.schema = schema;
+    for (Column column : schema.columns()) {
+      columns.add(new ColumnBuilder(column.type(), memory));
+    }
+  }
+
+  public Schema schema() {
+    return schema;
+  }
+
+  public int size() {
+    return columns.getFirst().size();
+  }
+
+  /** The column at a schema position. All columns must end up with the same length. */
+  public ColumnBuilder column(int i) {
+    return columns.get(i);
+  }
+
+  /** Adds a row of values in the form that {@link Vector#get} returns. */
+  public Rows add(@Nullable Object... values) {
+    if (values.length != columns.size()) {
+      throw width(values.length);
+    }
+    for (int i = 0; i < values.length; i++) {
+      columns.get(i).appendValue(values[i]);
+    }
+    return this;
+  }
+
+  /** Adds a row of strings, parsing each as its column's type; null means NULL. */
+  public Rows addTexts(byte[] @Nullable ... values) {
+    if (values.length != columns.size()) {
+      throw width(values.length);
+    }
+    for (int i = 0; i < values.length; i++) {
+      byte[] text = values[i];
+      if (text == null) {
+        columns.get(i).appendNull();
+      } else {
+        ValueText.append(columns.get(i), text, 0, text.length);
+      }
+    }
+    return this;
+  }
+
+  /** Removes all rows and reuses their memory, so earlier views of the columns become invalid. */
+  public void clear() {
+    columns.forEach(ColumnBuilder::clear);
+  }
+
+  private TableException width(int values) {
+    return TableException.invalid("a row has %d values, not %d", columns.size(), values);
+  }
+
+  /** Fails if a value is invalid for its column's type, or a column is too short. */
+  public void check() {
+    for (int i = 0; i < columns.size(); i++) {
+      Column column = schema.columns().get(i);
+      Vector values = columns.get(i).view();
+      if (values.size() != size()) {
+        throw TableException.invalid(
+            "column '%s' has %d values, not %d", column.name(), values.size(), size());
+      }
+      boolean[] nulls = values.nulls();
+      for (int row = 0; nulls != null && !column.nullable() && row < size(); row++) {
+        if (nulls[row]) {
+          throw TableException.value("column '%s' can't be NULL", column.name());
+        }
+      }
+      checkRange(column, values);
+    }
+  }
+
+  private static void checkRange(Column column, Vector values) {
+    Type type = column.type();
+    long[] longs = values.longs();
+    long min = type.min();
+    long max = type.max();
+    int count = Math.min(longs.length, values.size());
+    for (int i = 0; i < count; i++) {
+      if ((longs[i] < min || longs[i] > max) && !values.isNull(i)) {
+        throw TableException.value(
+            "%d in column '%s' is out of range for %s", longs[i], column.name(), type);
+      }
+    }
+    StringPool pool = values.pool();
+    if (type.kind() != Type.Kind.TEXT || Utf8.isAscii(pool.bytes(), 0, pool.start(pool.size()))) {
+      return;
+    }
+    for (int i = 0; i < values.size(); i++) {
+      if (!Utf8.isValid(pool.bytes(), pool.start(i), pool.length(i))) {
+        throw TableException.value("column '%s' must be UTF-8", column.name());
+      }
+    }
+  }
+}

@@ -1,0 +1,535 @@
+package io.hydrion.module.table;
+
+import io.hydrion.memory.Heap;
+import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.OpenSegment;
+import io.hydrion.module.table.encoding.Segment;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The contents of a table after one of a series of changes. Rows, including deleted ones, are
+ * numbered from 0 in insertion order, so replaying the same changes yields the same numbers.
+ * Immutable to readers.
+ */
+public final class Table {
+  /*
+   * Versions share their append-only structures: the unencoded tail rows and the indexes. The first
+   * Successor of a version appends to them in place, beyond the part that the version sees. Any
+   * later Successor, including one after a failure, starts with copies.
+   */
+
+  /** Row groups smaller than this are merged. */
+  private static final int SMALL = RowGroup.ROWS / 4;
+
+  /** Insertions of fewer rows take much more room than their rows need. */
+  private static final int FEW = 256;
+
+  /** An estimate for the objects around the values of one column in one group. */
+  private static final int SEGMENT_BYTES = 160;
+
+  private static final int UNCHECKED_MAX = 1 << 20;
+
+  /** The most that a row takes in an index that has just grown, in bytes. */
+  public static final int INDEXED_ROW_BYTES = 40;
+
+  private final Schema schema;
+  private final List<RowGroup> closed;
+  private final Tail tail;
+  private final int tailSize;
+  private final Map<Integer, HashIndex> indexes;
+  private final boolean isPinned;
+  private final long rows;
+  private final long loose;
+  private final TableSnapshot snapshot;
+  private final AtomicBoolean continued = new AtomicBoolean();
+
+  private Table(Successor from) {
+    schema = from.schema;
+    closed = List.copyOf(from.closed);
+    tail = from.tail;
+    tailSize = tail.size();
+    indexes = Map.copyOf(from.indexes);
+    isPinned = from.isPinned;
+    rows = from.tail.first + tailSize;
+    loose = from.loose;
+    List<RowGroup> groups = new ArrayList<>(closed);
+    RowGroup last = tail.view(schema);
+    if (last.live() > 0) {
+      groups.add(last);
+    }
+    snapshot = new TableSnapshot(schema, List.copyOf(groups));
+  }
+
+  /** The last rows, which are not encoded yet, and how many of them are deleted. */
+  private static final class Tail {
+    final long first;
+    final List<ColumnBuilder> columns = new ArrayList<>();
+    private long[] deleted = RowGroup.NONE_DELETED;
+    private int gone;
+
+    Tail(Schema schema, long first) {
+      this.first = first;
+      for (Column column : schema.columns()) {
+        columns.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
+      }
+    }
+
+    /** Copies the rows of a view into new arrays. */
+    Tail(Schema schema, RowGroup view) {
+      this(schema, view.firstRow());
+      for (int i = 0; i < columns.size(); i++) {
+        columns.get(i).append(((OpenSegment) view.segments().get(i)).values());
+      }
+      deleted = view.deleted();
+      gone = view.size() - view.live();
+    }
+
+    int size() {
+      return columns.getFirst().size();
+    }
+
+    RowGroup view(Schema schema) {
+      int size = size();
+      List<Segment> segments = new ArrayList<>();
+      for (ColumnBuilder column : columns) {
+        segments.add(new OpenSegment(column.view(), column.memoryBytes()));
+      }
+      if (gone > 0) {
+        deleted = Arrays.copyOf(deleted, (size + 63) / 64);
+      }
+      List<Integer> ids = schema.columns().stream().map(Column::id).toList();
+      return new RowGroup(first, size, schema.version(), ids, segments, deleted, size - gone);
+    }
+
+    void delete(Schema schema, int[] rows) {
+      RowGroup left = view(schema).delete(rows, rows.length);
+      deleted = left.deleted();
+      gone = left.size() - left.live();
+    }
+  }
+
+  /** A table without rows. */
+  public static Table empty(Schema schema) {
+    return new Successor(schema).finish();
+  }
+
+  public Schema schema() {
+    return snapshot.schema();
+  }
+
+  public TableSnapshot snapshot() {
+    return snapshot;
+  }
+
+  /** The number that the next row will get. */
+  public long nextRow() {
+    return rows;
+  }
+
+  /** The ids of the columns that have an index. */
+  public Set<Integer> indexed() {
+    return indexes.keySet();
+  }
+
+  /** The names of the columns that have an index. */
+  public List<String> indexedColumns() {
+    return schema.columns().stream()
+        .filter(column -> indexes.containsKey(column.id()))
+        .map(Column::name)
+        .toList();
+  }
+
+  /** Whether the table should be kept and queried on a GPU regardless of its size. */
+  public boolean isPinned() {
+    return isPinned;
+  }
+
+  /** A table of these row groups. */
+  public static Table of(TableSnapshot snapshot) {
+    Successor table = new Successor(snapshot.schema());
+    snapshot.groups().forEach(table::append);
+    return table.finish();
+  }
+
+  /**
+   * The next version, which has these rows too.
+   *
+   * @throws TableException if a value does not fit its column
+   */
+  public Table with(Rows added) {
+    added.check();
+    Successor next = next();
+    for (int from = 0; from < added.size(); from += RowGroup.ROWS) {
+      int size = Math.min(RowGroup.ROWS, added.size() - from);
+      List<Segment> segments = new ArrayList<>();
+      for (Column column : schema.columns()) {
+        ColumnBuilder part = new ColumnBuilder(column.type(), MemoryTracker.unlimited());
+        part.append(added.column(segments.size()).view(), from, size);
+        segments.add(new OpenSegment(part.view(), 0).encoded(column.hasDictionary()));
+      }
+      next.insert(size, segments);
+    }
+    return next.finish();
+  }
+
+  /**
+   * Whether the table would be much smaller if it were rewritten: most of its rows are deleted or
+   * were inserted a few at a time.
+   */
+  public boolean isLoose() {
+    return rows - snapshot.rows() + loose > Math.max(FEW, rows / 2);
+  }
+
+  /**
+   * A snapshot of only the rows that an index returns for values of a column, possibly including
+   * false positives. Null if the column has no index.
+   */
+  public @Nullable TableSnapshot find(Column column, Vector values) {
+    HashIndex index = indexes.get(column.id());
+    if (index == null) {
+      return null;
+    }
+    LongArrayList found = new LongArrayList();
+    synchronized (index) {
+      index.find(values, found);
+    }
+    return snapshot.only(found);
+  }
+
+  /** The memory of the rows and indexes, in bytes. */
+  public long memoryBytes() {
+    long overhead = (long) SEGMENT_BYTES * (schema.columns().size() + 1);
+    long bytes = 2 * overhead;
+    for (RowGroup group : snapshot.groups()) {
+      bytes += overhead + group.memoryBytes();
+    }
+    for (HashIndex index : indexes.values()) {
+      bytes += index.memoryBytes();
+    }
+    return bytes;
+  }
+
+  /** About the most that {@link #memoryBytes} can be with more rows, of this encoded size. */
+  public long memoryBytesWith(long addedRows, long addedBytes) {
+    long bytes = memoryBytes() + addedBytes;
+    for (HashIndex index : indexes.values()) {
+      bytes += Math.max(0, INDEXED_ROW_BYTES * (snapshot.rows() + addedRows) - index.memoryBytes());
+    }
+    return bytes;
+  }
+
+  /** Fails when an existing value can't be converted to a column's new type. */
+  public void checkRetype(String name, Schema next, Runnable check) {
+    Column old = schema.column(name);
+    Column column =
+        next.columns().stream().filter(one -> one.id() == old.id()).findFirst().orElseThrow();
+    if (Casts.isLossless(old.type(), column.type())) {
+      return;
+    }
+    Scratch scratch = new Scratch();
+    for (RowGroup group : snapshot.groups()) {
+      for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+        check.run();
+        Scratch.Mark mark = scratch.mark();
+        int n = Math.min(Scratch.ROWS, group.size() - from);
+        int[] places = scratch.ints();
+        int live = group.live(from, n, places);
+        if (live > 0) {
+          Vector values = group.read(old, from, n, scratch).gather(places, live, false, scratch);
+          Vector unused = Casts.cast(values, column.type(), Casts.OnError.FAIL, scratch);
+        }
+        scratch.release(mark);
+      }
+    }
+  }
+
+  /** Begins the next version. */
+  public Successor next() {
+    return new Successor(this);
+  }
+
+  /** Builds a version by applying changes to the previous one. Not thread-safe. */
+  public static final class Successor {
+    private final Scratch scratch = new Scratch();
+    private Schema schema;
+    private final List<RowGroup> closed;
+    private Tail tail;
+    private final Map<Integer, HashIndex> indexes;
+    private boolean isPinned;
+    private long loose;
+    private long reserved;
+
+    private Successor(Schema schema) {
+      this.schema = schema;
+      closed = new ArrayList<>();
+      tail = new Tail(schema, 0);
+      indexes = new HashMap<>();
+    }
+
+    private Successor(Table before) {
+      schema = before.schema;
+      closed = new ArrayList<>(before.closed);
+      isPinned = before.isPinned;
+      loose = before.loose;
+      if (!before.continued.getAndSet(true)) {
+        tail = before.tail;
+        indexes = new HashMap<>(before.indexes);
+        return;
+      }
+      indexes = new HashMap<>();
+      List<RowGroup> groups = before.snapshot.groups();
+      boolean isOpen = groups.size() > closed.size();
+      tail =
+          isOpen
+              ? new Tail(schema, groups.getLast())
+              : new Tail(schema, before.tail.first + before.tailSize);
+      before.indexes.keySet().forEach(id -> indexes.put(id, index(id)));
+    }
+
+    public Schema schema() {
+      return schema;
+    }
+
+    /** The count of rows ever inserted, which is also the next row number. */
+    public long rows() {
+      return tail.first + tail.size();
+    }
+
+    /**
+     * Changes the columns, or which of them have an index.
+     *
+     * @throws TableException if the schema cannot be derived from the previous one
+     */
+    public void define(Schema next, Set<Integer> indexed) {
+      if (!next.equals(schema)) {
+        next.checkFollows(schema);
+        close();
+        for (Column column : next.columns()) {
+          if (!column.typeIn(schema.version()).equals(column.type())) {
+            indexes.remove(column.id());
+          }
+        }
+        schema = next;
+        tail = new Tail(next, tail.first);
+      }
+      indexes.keySet().retainAll(indexed);
+      for (int id : indexed) {
+        if (!indexes.containsKey(id)) {
+          indexes.put(id, index(id));
+        }
+      }
+    }
+
+    public void pin(boolean pinned) {
+      isPinned = pinned;
+    }
+
+    private HashIndex index(int id) {
+      HashIndex index = new HashIndex();
+      closed.forEach(group -> add(group, 0, id, index));
+      add(tail.view(schema), 0, id, index);
+      return index;
+    }
+
+    private void add(RowGroup group, int first, int id, HashIndex index) {
+      Column column =
+          schema.columns().stream()
+              .filter(one -> one.id() == id)
+              .findFirst()
+              .orElseThrow(() -> TableException.format("an index has no column"));
+      for (int from = first / Scratch.ROWS * Scratch.ROWS;
+          from < group.size();
+          from += Scratch.ROWS) {
+        Scratch.Mark mark = scratch.mark();
+        int n = Math.min(Scratch.ROWS, group.size() - from);
+        int skipped = Math.max(0, first - from);
+        reserve((long) INDEXED_ROW_BYTES * (n - skipped));
+        Vector values = group.read(column, from, n, scratch);
+        synchronized (index) {
+          index.add(values, skipped, n - skipped, group.firstRow() + from + skipped);
+        }
+        scratch.release(mark);
+      }
+    }
+
+    /**
+     * Inserts rows.
+     *
+     * @param segments one per column, in schema order
+     */
+    public void insert(int size, List<Segment> segments) {
+      loose += size < FEW ? size : 0;
+      if (size >= SMALL) {
+        List<Integer> ids = schema.columns().stream().map(Column::id).toList();
+        append(new RowGroup(0, size, schema.version(), ids, segments, RowGroup.NONE_DELETED, size));
+        return;
+      }
+      for (int i = 0; i < segments.size(); i++) {
+        checkNulls(schema.columns().get(i), segments.get(i));
+      }
+      if (tail.size() + size > RowGroup.ROWS) {
+        close();
+      }
+      int before = tail.size();
+      for (int from = 0; from < size; from += Scratch.ROWS) {
+        int n = Math.min(Scratch.ROWS, size - from);
+        for (int i = 0; i < segments.size(); i++) {
+          Scratch.Mark mark = scratch.mark();
+          Vector values = segments.get(i).read(from, n, scratch);
+          reserve(2 * plainBytes(values));
+          tail.columns.get(i).append(values);
+          scratch.release(mark);
+        }
+      }
+      if (!indexes.isEmpty()) {
+        RowGroup view = tail.view(schema);
+        indexes.forEach((id, index) -> add(view, before, id, index));
+      }
+    }
+
+    private static long plainBytes(Vector values) {
+      long bytes = (long) Long.BYTES * values.size();
+      for (int i = 0; i < values.size() && values.type().storage() == Type.Storage.BYTES; i++) {
+        bytes += values.isNull(i) ? 0 : values.pool().length(values.entry(i));
+      }
+      return bytes;
+    }
+
+    /**
+     * Queries rely on NOT NULL, and RESTORE takes any bytes.
+     *
+     * @param values null when the rows have the column's default
+     */
+    private static void checkNulls(Column column, @Nullable Segment values) {
+      TableException.checkFormat(
+          column.nullable() || (values == null ? column.initial() != null : !values.hasNulls()),
+          "a column that is NOT NULL has a NULL");
+    }
+
+    /** Adds an encoded group, whose rows get the next numbers. */
+    public void append(RowGroup rows) {
+      for (Column column : schema.columns()) {
+        int at = rows.columns().indexOf(column.id());
+        checkNulls(column, at < 0 ? null : rows.segments().get(at));
+      }
+      close();
+      RowGroup group = rows.withFirstRow(tail.first);
+      reserve(group.memoryBytes());
+      closed.add(group);
+      indexes.forEach((id, index) -> add(group, 0, id, index));
+      tail = new Tail(schema, group.firstRow() + group.size());
+    }
+
+    /** Leaves out the numbers of rows that have been deleted. */
+    public void skipTo(long row) {
+      TableException.checkFormat(
+          row >= rows() && row < Long.MAX_VALUE / 2, "rows are out of order");
+      close();
+      tail = new Tail(schema, row);
+    }
+
+    /** A few encoded bytes can stand for many rows or long strings, so the heap is asked first. */
+    private void reserve(long bytes) {
+      reserved += bytes;
+      if (reserved >= UNCHECKED_MAX) {
+        if (!Heap.fits(reserved, reserved)) {
+          throw new TableException(
+              TableException.Reason.MEMORY, "'work-memory' has no room for the table");
+        }
+        reserved = 0;
+      }
+    }
+
+    /** Moves the tail rows to the encoded groups. */
+    private void close() {
+      RowGroup last = tail.view(schema);
+      if (last.live() > 0) {
+        closed.add(last.encoded(schema));
+      }
+      tail = new Tail(schema, last.firstRow() + last.size());
+    }
+
+    /**
+     * Deletes rows by their numbers, which must be ascending.
+     *
+     * @throws TableException for rows that do not exist
+     */
+    public void delete(long[] rows, int n) {
+      int at = 0;
+      while (at < n && rows[at] < tail.first) {
+        int place = find(rows[at]);
+        if (place < 0) {
+          throw noRow(rows[at]);
+        }
+        RowGroup group = closed.get(place);
+        int start = at;
+        while (at < n && rows[at] < group.firstRow() + group.size()) {
+          at++;
+        }
+        RowGroup left = group.delete(places(rows, start, at, group.firstRow()), at - start);
+        if (left.live() == 0) {
+          closed.remove(place);
+        } else {
+          closed.set(place, left);
+        }
+      }
+      if (at < n) {
+        if (rows[n - 1] >= tail.first + tail.size()) {
+          throw noRow(rows[n - 1]);
+        }
+        tail.delete(schema, places(rows, at, n, tail.first));
+      }
+      if (closed.isEmpty() && tail.gone == tail.size()) {
+        close();
+        indexes.replaceAll((id, index) -> new HashIndex());
+      }
+    }
+
+    private static TableException noRow(long row) {
+      return TableException.format("there is no row %d to delete", row);
+    }
+
+    private static int[] places(long[] rows, int from, int to, long first) {
+      int[] places = new int[to - from];
+      for (int i = 0; i < places.length; i++) {
+        places[i] = (int) (rows[from + i] - first);
+      }
+      return places;
+    }
+
+    private int find(long row) {
+      int low = 0;
+      int high = closed.size() - 1;
+      while (low <= high) {
+        int middle = (low + high) >>> 1;
+        RowGroup group = closed.get(middle);
+        if (row < group.firstRow()) {
+          high = middle - 1;
+        } else if (row >= group.firstRow() + group.size()) {
+          low = middle + 1;
+        } else {
+          return middle;
+        }
+      }
+      return -1;
+    }
+
+    public Table finish() {
+      return new Table(this);
+    }
+  }
+}

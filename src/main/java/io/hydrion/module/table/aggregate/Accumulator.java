@@ -1,0 +1,60 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.plan.AggregateCall;
+import org.jspecify.annotations.Nullable;
+
+/** Computes one aggregate for each group. Not thread-safe. */
+public abstract class Accumulator {
+  /**
+   * Accumulates values.
+   *
+   * @param values one for each row, or null for COUNT of rows
+   * @param groups the group of each row; null when there is only one
+   * @param known how many groups there are now
+   */
+  public abstract void add(@Nullable Vector values, int @Nullable [] groups, int n, int known);
+
+  /**
+   * Merges in some groups from another accumulator of the same kind. Several threads may read the
+   * other accumulator concurrently.
+   *
+   * @param groups maps each of the other's groups to a group here, or to -1 to skip it
+   */
+  public abstract void merge(Accumulator other, int[] groups, int known);
+
+  /** Adds the results of the first groups to a column. */
+  public abstract void finish(int known, ColumnBuilder to);
+
+  public abstract void release();
+
+  public static Accumulator of(AggregateCall call, MemoryTracker memory) {
+    if (call.distinct()
+        && call.kind() != AggregateCall.Kind.MIN
+        && call.kind() != AggregateCall.Kind.MAX
+        && call.kind() != AggregateCall.Kind.SINGLE) {
+      return new DistinctAccumulator(call, memory);
+    }
+    Type type = call.argument() == null ? Type.I64 : call.argument().type();
+    return switch (call.kind()) {
+      case COUNT -> new CountAccumulator(memory);
+      case SUM, AVG ->
+          type.isFloat()
+              ? new DoubleSum(call.kind() == AggregateCall.Kind.AVG, memory)
+              : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
+      case VAR_SAMP, VAR_POP -> new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
+      case PERCENTILE_CONT, PERCENTILE_DISC, STRING_AGG ->
+          throw new IllegalArgumentException(call.kind() + " needs sorted values");
+      case SINGLE ->
+          new SingleValue(
+              of(AggregateCall.of(AggregateCall.Kind.MAX, call.required()), memory), memory);
+      case MIN, MAX ->
+          type.storage() == Type.Storage.BYTES
+              ? new StringMinMax(call.kind() == AggregateCall.Kind.MAX, memory)
+              : new MinMax(type, call.kind() == AggregateCall.Kind.MAX, memory);
+    };
+  }
+}

@@ -1,0 +1,101 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.OpenSegment;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.plan.AggregateCall;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Forwards each distinct value of a group once. Values are stored with their groups for merging.
+ */
+final class DistinctAccumulator extends Accumulator {
+  private final Accumulator inner;
+  private final KeyTable seen;
+  private final ColumnBuilder groups;
+  private final ColumnBuilder values;
+  private final Scratch scratch = new Scratch();
+
+  DistinctAccumulator(AggregateCall call, MemoryTracker memory) {
+    Expression argument = Objects.requireNonNull(call.argument());
+    inner = of(AggregateCall.of(call.kind(), argument), memory);
+    seen = new KeyTable(List.of(Type.I64, argument.type()), memory);
+    groups = new ColumnBuilder(Type.I64, memory);
+    values = new ColumnBuilder(argument.type(), memory);
+  }
+
+  @Override
+  public void add(@Nullable Vector from, int @Nullable [] of, int n, int known) {
+    Vector all = Objects.requireNonNull(from);
+    Scratch.Mark mark = scratch.mark();
+    long[] wide = scratch.longs();
+    for (int i = 0; i < n; i++) {
+      wide[i] = of == null ? 0 : of[i];
+    }
+    int[] numbers = scratch.ints();
+    int next = seen.size();
+    seen.add(new Vector[] {Vector.ofLongs(Type.I64, n, wide, null), all}, n, scratch, numbers);
+    int[] fresh = scratch.ints();
+    int count = 0;
+    for (int i = 0; i < n; i++) {
+      fresh[count] = i;
+      // New pairs are numbered in the order of the rows.
+      boolean isNew = numbers[i] == next;
+      next += isNew ? 1 : 0;
+      count += isNew ? 1 : 0;
+    }
+    int[] freshGroups = scratch.ints();
+    for (int i = 0; i < count; i++) {
+      freshGroups[i] = (int) wide[fresh[i]];
+      groups.append(wide[fresh[i]]);
+    }
+    Vector firsts = all.gather(fresh, count, false, scratch);
+    values.append(firsts);
+    inner.add(firsts, freshGroups, count, known);
+    scratch.release(mark);
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] of, int known) {
+    DistinctAccumulator more = (DistinctAccumulator) other;
+    OpenSegment theirs = new OpenSegment(more.values.view(), 0);
+    long[] theirGroups = more.groups.view().longs();
+    Scratch batches = new Scratch();
+    for (int start = 0; start < theirs.size(); start += Scratch.ROWS) {
+      Scratch.Mark mark = batches.mark();
+      int size = Math.min(Scratch.ROWS, theirs.size() - start);
+      int[] rows = batches.ints();
+      int[] mapped = batches.ints();
+      int count = 0;
+      for (int i = 0; i < size; i++) {
+        mapped[count] = of[(int) theirGroups[start + i]];
+        rows[count] = i;
+        count += mapped[count] >= 0 ? 1 : 0;
+      }
+      if (count > 0) {
+        Vector batch = theirs.read(start, size, batches).gather(rows, count, false, batches);
+        add(batch, mapped, count, known);
+      }
+      batches.release(mark);
+    }
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    inner.finish(known, to);
+  }
+
+  @Override
+  public void release() {
+    inner.release();
+    seen.release();
+    groups.release();
+    values.release();
+  }
+}

@@ -1,0 +1,101 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** SUM and AVG of floating-point numbers. */
+final class DoubleSum extends Accumulator {
+  private final boolean isAverage;
+  private final MemoryTracker memory;
+  private final NonNullCounts present;
+  private double[] sums = {};
+
+  DoubleSum(boolean isAverage, MemoryTracker memory) {
+    this.isAverage = isAverage;
+    this.memory = memory;
+    present = new NonNullCounts(isAverage, memory);
+  }
+
+  private double[] reserve(int known) {
+    if (known > sums.length) {
+      int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(64, known + known / 2L));
+      memory.take(8L * (length - sums.length));
+      sums = Arrays.copyOf(sums, length);
+    }
+    return sums;
+  }
+
+  @Override
+  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
+    if (values == null) {
+      throw new IllegalArgumentException("a sum needs values");
+    }
+    present.add(values, groups, n, known);
+    double[] to = reserve(known);
+    double[] from = values.doubles();
+    boolean[] nulls = values.nulls();
+    if (groups == null && nulls == null) {
+      to[0] += sum(from, n);
+      return;
+    }
+    for (int i = 0; i < n; i++) {
+      if (nulls == null || !nulls[i]) {
+        to[groups == null ? 0 : groups[i]] += from[i];
+      }
+    }
+  }
+
+  /** Uses four sums, because with a single one each addition would wait for the previous one. */
+  private static double sum(double[] from, int n) {
+    double a = 0;
+    double b = 0;
+    double c = 0;
+    double d = 0;
+    int i = 0;
+    for (; i + 4 <= n; i += 4) {
+      a += from[i];
+      b += from[i + 1];
+      c += from[i + 2];
+      d += from[i + 3];
+    }
+    for (; i < n; i++) {
+      a += from[i];
+    }
+    return a + b + (c + d);
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] groups, int known) {
+    DoubleSum more = (DoubleSum) other;
+    present.merge(more.present, groups, known);
+    double[] to = reserve(known);
+    for (int i = 0; i < Math.min(groups.length, more.sums.length); i++) {
+      if (groups[i] >= 0) {
+        to[groups[i]] += more.sums[i];
+      }
+    }
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    reserve(known);
+    for (int i = 0; i < known; i++) {
+      long count = present.get(i);
+      if (count == 0) {
+        to.appendNull();
+      } else {
+        to.append(isAverage ? sums[i] / count : sums[i]);
+      }
+    }
+  }
+
+  @Override
+  public void release() {
+    present.release();
+    memory.free(8L * sums.length);
+    sums = new double[0];
+  }
+}

@@ -1,0 +1,37 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.MemoryTracker;
+import java.util.Arrays;
+
+/** One long per group, all with the same initial value. */
+final class GroupCounters {
+  private static final int FIRST = 64;
+
+  private final MemoryTracker memory;
+  private final long initial;
+  long[] values = {};
+
+  GroupCounters(long initial, MemoryTracker memory) {
+    this.initial = initial;
+    this.memory = memory;
+  }
+
+  /** Makes room for the given number of groups. */
+  long[] reserve(int groups) {
+    if (groups > values.length) {
+      int old = values.length;
+      int length = (int) Math.min(Integer.MAX_VALUE - 8L, Math.max(FIRST, groups + groups / 2L));
+      memory.take(8L * (length - old));
+      values = Arrays.copyOf(values, length);
+      if (initial != 0) {
+        Arrays.fill(values, old, length, initial);
+      }
+    }
+    return values;
+  }
+
+  void release() {
+    memory.free(8L * values.length);
+    values = new long[0];
+  }
+}

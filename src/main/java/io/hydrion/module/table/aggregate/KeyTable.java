@@ -1,0 +1,197 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.Doubles;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.StringTable;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A set of single- or multi-column keys, numbered from 0 in insertion order. Each column's values
+ * are numbered and the numbers are then paired, so any key can be looked up using longs. Not
+ * thread-safe; other threads can use a {@link #finder} once all keys have been added.
+ */
+public final class KeyTable {
+  private final Part[] parts;
+
+  /** Element {@code i} numbers the pairs (number for columns 0 to i, number for column i + 1). */
+  private final LongTable[] pairs;
+
+  public KeyTable(List<Type> types, MemoryTracker memory) {
+    parts = types.stream().map(type -> new Part(type, memory)).toArray(Part[]::new);
+    pairs = new LongTable[Math.max(0, parts.length - 1)];
+    Arrays.setAll(pairs, i -> new LongTable(memory));
+  }
+
+  private KeyTable(Part[] parts, LongTable[] pairs) {
+    this.parts = parts;
+    this.pairs = pairs;
+  }
+
+  /** The same keys, to be looked up by another thread. */
+  public KeyTable finder() {
+    return new KeyTable(Arrays.stream(parts).map(Part::finder).toArray(Part[]::new), pairs);
+  }
+
+  public int size() {
+    return pairs.length == 0 ? parts[0].size() : pairs[pairs.length - 1].size();
+  }
+
+  /** As {@link LongTable#seal}. */
+  public void seal() {
+    for (Part part : parts) {
+      part.longs.seal();
+    }
+  }
+
+  /** As {@link LongTable#arrange}, for a single column that has no NULL. */
+  public int @Nullable [] arrange() {
+    boolean isPossible = parts.length == 1 && parts[0].nullNumber < 0 && parts[0].longs.size() > 0;
+    return isPossible ? parts[0].longs.arrange() : null;
+  }
+
+  /** Finds the numbers of keys, and adds those that are new. NULL is an ordinary value. */
+  public void add(Vector[] keys, int n, Scratch scratch, int[] numbers) {
+    number(keys, n, scratch, numbers, true);
+  }
+
+  /** Looks up the numbers of keys; -1 means that a key is absent or contains a NULL. */
+  public void find(Vector[] keys, int n, Scratch scratch, int[] numbers) {
+    number(keys, n, scratch, numbers, false);
+  }
+
+  private void number(Vector[] keys, int n, Scratch scratch, int[] numbers, boolean add) {
+    parts[0].number(keys[0], n, scratch, numbers, add);
+    int[] next = pairs.length == 0 ? numbers : scratch.ints();
+    long[] both = pairs.length == 0 ? new long[0] : scratch.longs();
+    for (int part = 1; part < parts.length; part++) {
+      parts[part].number(keys[part], n, scratch, next, add);
+      // A pair that contains -1 is negative, so it matches no pair that was added.
+      for (int i = 0; i < n; i++) {
+        both[i] = (long) numbers[i] << 32 | next[i];
+      }
+      if (add) {
+        pairs[part - 1].add(both, n, numbers);
+      } else {
+        pairs[part - 1].find(both, n, numbers);
+      }
+    }
+  }
+
+  public void release() {
+    for (Part part : parts) {
+      part.longs.release();
+      part.strings.release();
+    }
+    for (LongTable pair : pairs) {
+      pair.release();
+    }
+  }
+
+  /** The values of one column. */
+  private static final class Part {
+    /** Larger pools are not treated as dictionaries, so their results are not cached. */
+    private static final int MEMO_MAX = 1 << 16;
+
+    private final Type type;
+    private final LongTable longs;
+    private final StringTable strings;
+
+    /**
+     * The number assigned to NULL, or -1. Later values are numbered one higher than in their table.
+     */
+    private int nullNumber = -1;
+
+    /** For each string of the pool seen last, its number plus one, or 0. */
+    private int[] memo = {};
+
+    private @Nullable StringPool pool;
+
+    Part(Type type, MemoryTracker memory) {
+      this(type, new LongTable(memory), new StringTable(memory), -1);
+    }
+
+    private Part(Type type, LongTable longs, StringTable strings, int nullNumber) {
+      this.type = type;
+      this.longs = longs;
+      this.strings = strings;
+      this.nullNumber = nullNumber;
+    }
+
+    Part finder() {
+      return new Part(type, longs, strings, nullNumber);
+    }
+
+    int size() {
+      int known = type.storage() == Type.Storage.BYTES ? strings.size() : longs.size();
+      return nullNumber < 0 ? known : known + 1;
+    }
+
+    void number(Vector keys, int n, Scratch scratch, int[] numbers, boolean add) {
+      boolean[] nulls = keys.nulls();
+      if (nulls == null) {
+        numberKnown(keys, n, scratch, numbers, add);
+        return;
+      }
+      int[] rows = scratch.ints();
+      int known = 0;
+      int firstNull = -1;
+      for (int i = 0; i < n; i++) {
+        rows[known] = i;
+        firstNull = nulls[i] && firstNull < 0 ? i : firstNull;
+        known += nulls[i] ? 0 : 1;
+      }
+      int[] found = scratch.ints();
+      if (add && firstNull >= 0 && nullNumber < 0) {
+        // Numbers follow the order of the rows: those before the first NULL come first.
+        numberKnown(keys.gather(rows, firstNull, false, scratch), firstNull, scratch, found, true);
+        nullNumber = size();
+      }
+      numberKnown(keys.gather(rows, known, false, scratch), known, scratch, found, add);
+      Arrays.fill(numbers, 0, n, add ? nullNumber : -1);
+      for (int i = 0; i < known; i++) {
+        numbers[rows[i]] = found[i];
+      }
+    }
+
+    private void numberKnown(Vector keys, int n, Scratch scratch, int[] numbers, boolean add) {
+      if (type.storage() == Type.Storage.BYTES) {
+        numberStrings(keys, n, numbers, add);
+      } else if (add) {
+        longs.add(Doubles.order(keys, scratch), n, numbers);
+      } else {
+        longs.find(Doubles.order(keys, scratch), n, numbers);
+      }
+      if (nullNumber >= 0) {
+        for (int i = 0; i < n; i++) {
+          numbers[i] += numbers[i] >= nullNumber ? 1 : 0;
+        }
+      }
+    }
+
+    private void numberStrings(Vector keys, int n, int[] numbers, boolean add) {
+      StringPool from = keys.pool();
+      boolean remember = from.size() <= MEMO_MAX && keys.entries() != null;
+      if (remember && from != pool) {
+        pool = from;
+        memo = new int[from.size() + 1];
+      }
+      for (int i = 0; i < n; i++) {
+        int entry = keys.entry(i);
+        if (remember && memo[entry] > 0) {
+          numbers[i] = memo[entry] - 1;
+          continue;
+        }
+        numbers[i] = add ? strings.add(from, entry) : strings.find(from, entry);
+        if (remember) {
+          memo[entry] = numbers[i] + 1;
+        }
+      }
+    }
+  }
+}

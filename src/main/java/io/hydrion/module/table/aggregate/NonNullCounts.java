@@ -1,0 +1,62 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Counts the non-NULL values of each group. Unless exact counts are needed, counting starts at the
+ * first NULL; until then, every existing group is known to have a value.
+ */
+final class NonNullCounts {
+  private final CountAccumulator counts;
+  private boolean counting;
+
+  /** The number of groups after the previous batch. */
+  private int seen;
+
+  NonNullCounts(boolean always, MemoryTracker memory) {
+    this.counting = always;
+    counts = new CountAccumulator(memory);
+  }
+
+  void add(Vector values, int @Nullable [] groups, int n, int known) {
+    if (values.nulls() != null) {
+      count();
+    }
+    if (counting) {
+      counts.add(values, groups, n, known);
+    }
+    seen = Math.max(seen, known);
+  }
+
+  /** Starts counting. Every existing group has at least one value. */
+  private void count() {
+    if (!counting) {
+      counting = true;
+      long[] to = counts.counts(seen);
+      Arrays.fill(to, 0, seen, 1);
+    }
+  }
+
+  void merge(NonNullCounts other, int[] groups, int known) {
+    count();
+    long[] to = counts.counts(known);
+    for (int i = 0; i < groups.length; i++) {
+      if (groups[i] >= 0) {
+        to[groups[i]] += other.get(i);
+      }
+    }
+    seen = Math.max(seen, known);
+  }
+
+  /** How many values a group has; without {@code always} only whether it has any. */
+  long get(int group) {
+    return group >= seen ? 0 : counting ? counts.counts(seen)[group] : 1;
+  }
+
+  void release() {
+    counts.release();
+  }
+}

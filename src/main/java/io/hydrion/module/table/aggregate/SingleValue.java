@@ -1,0 +1,50 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Vector;
+import org.jspecify.annotations.Nullable;
+
+/** The value of the only row of each group. */
+final class SingleValue extends Accumulator {
+  private final CountAccumulator rows;
+  private final Accumulator values;
+
+  /**
+   * @param values finds the value when there is only one
+   */
+  SingleValue(Accumulator values, MemoryTracker memory) {
+    this.rows = new CountAccumulator(memory);
+    this.values = values;
+  }
+
+  @Override
+  public void add(@Nullable Vector batch, int @Nullable [] groups, int n, int known) {
+    rows.add(null, groups, n, known);
+    values.add(batch, groups, n, known);
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] groups, int known) {
+    rows.merge(((SingleValue) other).rows, groups, known);
+    values.merge(((SingleValue) other).values, groups, known);
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    long[] counts = rows.counts(known);
+    for (int i = 0; i < known; i++) {
+      if (counts[i] > 1) {
+        throw TableException.invalid("a single row is expected, not %d", counts[i]);
+      }
+    }
+    values.finish(known, to);
+  }
+
+  @Override
+  public void release() {
+    rows.release();
+    values.release();
+  }
+}

@@ -1,0 +1,101 @@
+package io.hydrion.module.table.aggregate;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Vector;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** VAR_SAMP and VAR_POP, by the updates of Welford and Chan: a large mean costs no digits. */
+public final class Variance extends Accumulator {
+  /** A group has its count, its mean, and the sum of its squared distances from the mean. */
+  private static final int WIDTH = 3;
+
+  private final boolean isSample;
+  private final MemoryTracker memory;
+  private double[] moments = {};
+
+  public Variance(boolean isSample, MemoryTracker memory) {
+    this.isSample = isSample;
+    this.memory = memory;
+  }
+
+  /** Makes room for a number of groups. */
+  public void reserve(int known) {
+    if ((long) WIDTH * known > moments.length) {
+      long length = WIDTH * (known + known / 2L);
+      memory.take(8 * (length - moments.length));
+      moments = Arrays.copyOf(moments, Math.toIntExact(length));
+    }
+  }
+
+  @Override
+  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
+    Vector all = Objects.requireNonNull(values);
+    reserve(known);
+    for (int i = 0; i < n; i++) {
+      if (!all.isNull(i)) {
+        add(groups == null ? 0 : groups[i], all.doubles()[i]);
+      }
+    }
+  }
+
+  /** Adds a value to a group. */
+  public void add(int group, double value) {
+    combine(WIDTH * group, 1, value, 0);
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] groups, int known) {
+    Variance more = (Variance) other;
+    reserve(known);
+    for (int i = 0; i < Math.min(groups.length, more.moments.length / WIDTH); i++) {
+      if (groups[i] >= 0) {
+        merge(groups[i], more, i);
+      }
+    }
+  }
+
+  /** Adds the values of another group to a group. */
+  public void merge(int group, Variance other, int otherGroup) {
+    double[] from = other.moments;
+    int at = WIDTH * otherGroup;
+    if (from[at] > 0) {
+      combine(WIDTH * group, from[at], from[at + 1], from[at + 2]);
+    }
+  }
+
+  private void combine(int at, double count, double mean, double squares) {
+    double before = moments[at];
+    double distance = mean - moments[at + 1];
+    double share = count / (before + count);
+    moments[at] += count;
+    moments[at + 1] += distance * share;
+    moments[at + 2] += squares + before * share * distance * distance;
+  }
+
+  /** Empties a group. */
+  public void clear(int group) {
+    Arrays.fill(moments, WIDTH * group, WIDTH * (group + 1), 0);
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    reserve(known);
+    for (int at = 0; at < WIDTH * known; at += WIDTH) {
+      double divisor = moments[at] - (isSample ? 1 : 0);
+      if (divisor > 0) {
+        to.append(moments[at + 2] / divisor);
+      } else {
+        to.appendNull();
+      }
+    }
+  }
+
+  @Override
+  public void release() {
+    memory.free(8L * moments.length);
+    moments = new double[0];
+  }
+}

@@ -1,0 +1,8 @@
+/**
+ * Aggregate functions, and the hash tables that number groups and join keys. Each object belongs to
+ * one thread.
+ */
+@NullMarked
+package io.hydrion.module.table.aggregate;
+
+import org.jspecify.annotations.NullMarked;

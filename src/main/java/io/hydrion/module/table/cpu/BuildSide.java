@@ -1,0 +1,116 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.aggregate.KeyTable;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.OpenSegment;
+import java.util.Arrays;
+import java.util.List;
+
+/** The right side of a join, held in memory and indexed by key. Immutable once built. */
+final class BuildSide {
+  /** Fewer rows than this fit in the cache regardless of their order. */
+  private static final int LARGE = 1 << 16;
+
+  private final MemoryTracker memory;
+  private final DataChunk rows;
+
+  /** Its columns, followed by the keys. */
+  final Vector[] columns;
+
+  final int size;
+
+  /** Number of each key; none when the join has no keys. */
+  final KeyTable keys;
+
+  /**
+   * The last row of each key, and for each row the previous row with the same key, or -1. Empty
+   * when no key has two rows: then a row's number equals its key's number.
+   */
+  final int[] last;
+
+  final int[] before;
+
+  private final long taken;
+
+  /** Takes rows whose last columns are the keys; none of these may be NULL. */
+  BuildSide(DataChunk rows, List<Type> keyTypes, Query query) {
+    memory = query.memory();
+    this.rows = rows;
+    columns = rows.vectors();
+    size = rows.size();
+    keys = new KeyTable(keyTypes.isEmpty() ? List.of(Type.I64) : keyTypes, memory);
+    if (keyTypes.isEmpty()) {
+      last = new int[0];
+      before = last;
+      taken = 0;
+      return;
+    }
+    memory.take(4L * size);
+    int[] numbers = new int[size];
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < size; from += Scratch.ROWS) {
+      query.check();
+      Scratch.Mark mark = scratch.mark();
+      int n = Math.min(Scratch.ROWS, size - from);
+      Vector[] batch = new Vector[keyTypes.size()];
+      for (int i = 0; i < batch.length; i++) {
+        Vector column = columns[columns.length - batch.length + i];
+        batch[i] = new OpenSegment(column, 0).read(from, n, scratch);
+      }
+      int[] found = scratch.ints();
+      keys.add(batch, n, scratch, found);
+      System.arraycopy(found, 0, numbers, from, n);
+      scratch.release(mark);
+    }
+    keys.seal();
+    if (keys.size() == size) {
+      memory.free(4L * size);
+      taken = 0;
+      last = new int[0];
+      before = last;
+      if (size >= LARGE) {
+        arrange(columns.length - keyTypes.size());
+      }
+      return;
+    }
+    memory.take(4L * keys.size());
+    taken = 4L * size + 4L * keys.size();
+    last = new int[keys.size()];
+    Arrays.fill(last, -1);
+    // The numbers are not needed any more once a row is linked.
+    before = numbers;
+    for (int i = 0; i < size; i++) {
+      int key = numbers[i];
+      before[i] = last[key];
+      last[key] = i;
+    }
+  }
+
+  /** Orders the rows by key, if that avoids looking up their numbers. */
+  private void arrange(int width) {
+    for (int i = 0; i < width; i++) {
+      if (columns[i].type().storage() == Type.Storage.BYTES) {
+        return; // copying strings would take longer
+      }
+    }
+    int[] order = keys.arrange();
+    if (order != null) {
+      rows.arrange(order, width, memory);
+      System.arraycopy(rows.vectors(), 0, columns, 0, width);
+      memory.free(4L * order.length);
+    }
+  }
+
+  boolean isUnique() {
+    return last.length == 0;
+  }
+
+  void release() {
+    memory.free(taken);
+    keys.release();
+    rows.release();
+  }
+}

@@ -1,0 +1,339 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.expression.Evaluator;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.plan.Estimates;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Optimizer;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import io.hydrion.module.table.plan.Plan.Distinct;
+import io.hydrion.module.table.plan.Plan.Filter;
+import io.hydrion.module.table.plan.Plan.Join;
+import io.hydrion.module.table.plan.Plan.Limit;
+import io.hydrion.module.table.plan.Plan.Project;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.Plan.Union;
+import io.hydrion.module.table.plan.Plan.Window;
+import io.hydrion.module.table.plan.SemiJoinReduction;
+import io.hydrion.module.table.plan.SortKey;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
+
+/** Executes plans. */
+public final class CpuEngine {
+  /** Fewer groups than this are merged by a single thread. */
+  private static final int MERGED_ALONE = 1 << 14;
+
+  /** Up to this many rows are computed on the calling thread, even if others are waiting for it. */
+  private static final int FEW = 256;
+
+  private final Query query;
+  private final Estimates estimates = new Estimates();
+
+  /** The rows of the plans that are read more than once. */
+  private final IdentityHashMap<Plan, DataChunk> shared = new IdentityHashMap<>();
+
+  private CpuEngine(Query query) {
+    this.query = query;
+  }
+
+  /**
+   * Optimises a plan and computes its rows. Each table is seen as it is when its scan begins.
+   *
+   * @throws io.hydrion.module.table.data.TableException for a value that does not fit, a limit that is
+   *     exceeded, or a schema that has changed
+   */
+  public static Result execute(Plan plan, Query query) {
+    return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
+  }
+
+  /**
+   * Computes a plan's rows like {@link #execute}, but only if it reads so few table rows, as with
+   * an index lookup, that it takes microseconds; otherwise returns null.
+   */
+  public static @Nullable Result executeFew(Plan plan, Query query) {
+    Plan optimized = Optimizer.optimize(plan);
+    Plan below = optimized;
+    while (below.inputs().size() == 1) {
+      below = below.inputs().getFirst();
+    }
+    if (!(below instanceof Scan scan) || rowsToScan(scan) > FEW) {
+      return null;
+    }
+    query.limitBatches(FEW);
+    return new CpuEngine(query).collect(optimized).result();
+  }
+
+  /**
+   * Computes a plan's rows like {@link #execute} and rearranges them. No page of the result is
+   * larger than a row group.
+   *
+   * @param order for each row of the result, its position among the plan's rows
+   */
+  public static Result executeInOrder(Plan plan, int[] order, Query query) {
+    Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
+    DataChunk rows = DataChunk.concat(all.chunks(), plan.fields(), query.memory());
+    Collector ordered = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    MorselScheduler.run(
+        query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
+    rows.release();
+    return ordered.result();
+  }
+
+  /** How many rows a scan reads, after an index or the bounds of row groups have ruled some out. */
+  public static long rowsToScan(Scan scan) {
+    return new ScanSource(scan).rows();
+  }
+
+  private Collector collect(Plan plan) {
+    Collector collector = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    run(plan, collector, () -> true);
+    return collector;
+  }
+
+  /** Computes a plan's rows and passes them to the stages of the participating threads. */
+  private void run(Plan plan, Stage.Factory to, MorselScheduler.Demand demand) {
+    DataChunk rows = shared.get(plan);
+    if (rows != null) {
+      MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
+      return;
+    }
+    switch (plan) {
+      case Scan scan -> {
+        PipelineSource source = new ScanSource(scan);
+        MorselScheduler.run(
+            query, source, worker -> filter(scan.filter(), to.create(worker)), demand);
+      }
+      case Filter filter ->
+          run(filter.input(), worker -> filter(filter.condition(), to.create(worker)), demand);
+      case Project project ->
+          run(project.input(), worker -> project(project, to.create(worker)), demand);
+      case Join join -> join(join, to, demand);
+      case Aggregate aggregate -> aggregate(aggregate, to, demand);
+      case Distinct distinct -> {
+        List<String> names = distinct.fields().stream().map(Field::name).toList();
+        Plan input = distinct.input();
+        run(new Aggregate(input, input.columns(), List.of(), names), to, demand);
+      }
+      case Union union -> union.inputs().forEach(input -> run(input, to, demand));
+      case Window window -> window(window, to, demand);
+      case Sort sort -> sort(sort, 0, Long.MAX_VALUE, to, demand);
+      case Limit limit when limit.input() instanceof Sort sort ->
+          sort(sort, limit.offset(), limit.count(), to, demand);
+      case Limit limit -> limit(limit, to, demand);
+    }
+  }
+
+  static Stage filter(Expression condition, Stage next) {
+    if (condition.equals(Expressions.TRUE)) {
+      return next;
+    }
+    Evaluator evaluator = Evaluator.of(condition);
+    return batch -> {
+      int[] rows = batch.scratch().ints();
+      int n = evaluator.select(batch, rows);
+      if (n > 0) {
+        next.accept(batch.select(rows, n));
+      }
+    };
+  }
+
+  private static Stage project(Project project, Stage next) {
+    Evaluator[] columns =
+        project.expressions().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+    return batch ->
+        next.accept(
+            new Batch(batch.size(), columns.length, batch.scratch()) {
+              @Override
+              protected Vector load(int column) {
+                return columns[column].evaluate(batch);
+              }
+            });
+  }
+
+  private void join(Join join, Stage.Factory to, MorselScheduler.Demand demand) {
+    SemiJoinReduction reduction =
+        shared.containsKey(join.right()) ? null : SemiJoinReduction.of(join, estimates);
+    if (reduction == null) {
+      hashJoin(join, to, demand);
+      return;
+    }
+    DataChunk rows = materialize(reduction.small());
+    shared.put(reduction.small(), rows);
+    hashJoin(reduction.join(), to, demand);
+    shared.remove(reduction.small());
+    rows.release();
+  }
+
+  private void hashJoin(Join join, Stage.Factory to, MorselScheduler.Demand demand) {
+    Plan right = join.right();
+    List<Type> types = join.rightKeys().stream().map(Expression::type).toList();
+    List<Expression> columns = new ArrayList<>(right.columns());
+    columns.addAll(join.rightKeys());
+    List<String> names = new ArrayList<>(right.fields().stream().map(Field::name).toList());
+    types.forEach(type -> names.add(""));
+    // A key that is NULL matches nothing.
+    List<Expression> known =
+        join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
+    Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
+    DataChunk all = materialize(rows);
+    if (demand.equals(MorselScheduler.Demand.UNORDERED)
+        && PartitionedJoin.isWorthwhile(join, all)) {
+      PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
+      run(join.left(), partitioned, demand);
+      partitioned.finish();
+      return;
+    }
+    BuildSide build = new BuildSide(all, types, query);
+    run(join.left(), worker -> new Probe(join, build, query, to.create(worker)), demand);
+    build.release();
+  }
+
+  /** All rows of a plan, in any order. */
+  private DataChunk materialize(Plan plan) {
+    ConcurrentLinkedQueue<DataChunk> chunks = new ConcurrentLinkedQueue<>();
+    run(
+        plan,
+        worker -> {
+          DataChunk chunk = new DataChunk(plan.fields(), query.memory());
+          chunks.add(chunk);
+          return chunk::append;
+        },
+        MorselScheduler.Demand.UNORDERED);
+    return DataChunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
+  }
+
+  private void aggregate(Aggregate aggregate, Stage.Factory to, MorselScheduler.Demand demand) {
+    ConcurrentLinkedQueue<Groups> all = new ConcurrentLinkedQueue<>();
+    run(
+        aggregate.input(),
+        worker -> {
+          Groups groups = new Groups(aggregate, worker);
+          all.add(groups);
+          return groups;
+        },
+        MorselScheduler.Demand.UNORDERED);
+    if (all.isEmpty()) {
+      all.add(new Groups(aggregate, new QueryWorker(query)));
+    }
+    for (Groups groups : all.size() == 1 ? List.of(all.remove()) : merge(aggregate, all)) {
+      int size = groups.size();
+      Vector[] columns = groups.finish(aggregate.fields(), query.memory());
+      MorselScheduler.run(query, new ChunkSource(columns, size), to, demand);
+    }
+  }
+
+  /** Merges the groups of all workers. Large sets are partitioned and merged in parallel. */
+  private List<Groups> merge(Aggregate aggregate, Collection<Groups> all) {
+    long total = 0;
+    for (Groups groups : all) {
+      total += groups.size();
+    }
+    int parts = total < MERGED_ALONE ? 1 : query.threads();
+    Groups[] merged = new Groups[parts];
+    PipelineSource source =
+        new PipelineSource() {
+          @Override
+          public int morsels() {
+            return parts;
+          }
+
+          @Override
+          public void run(int morsel, QueryWorker worker, Stage to) {
+            merged[morsel] = new Groups(aggregate, worker);
+            all.forEach(groups -> merged[morsel].merge(groups, morsel, parts));
+          }
+        };
+    MorselScheduler.run(query, source, worker -> batch -> {}, () -> true);
+    all.forEach(Groups::release);
+    return List.of(merged);
+  }
+
+  /** In-memory rows, with the sort keys after their columns. */
+  private record Sorted(DataChunk rows, int[] order) {}
+
+  /** Sorts the rows of a plan; null when there are none. */
+  private @Nullable Sorted sort(Plan plan, List<SortKey> by, long wanted) {
+    ConcurrentLinkedQueue<SortBuffer> all = new ConcurrentLinkedQueue<>();
+    run(
+        plan,
+        worker -> {
+          SortBuffer rows = new SortBuffer(plan.fields(), by, wanted, worker);
+          all.add(rows);
+          return rows;
+        },
+        MorselScheduler.Demand.UNORDERED);
+    if (all.isEmpty()) {
+      return null;
+    }
+    List<Field> fields = all.element().fields();
+    DataChunk rows =
+        DataChunk.concat(all.stream().map(SortBuffer::rows).toList(), fields, query.memory());
+    return new Sorted(rows, SortBuffer.order(rows.vectors(), rows.size(), by, query));
+  }
+
+  private void sort(
+      Sort sort, long offset, long count, Stage.Factory to, MorselScheduler.Demand demand) {
+    long wanted = count > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + count;
+    Sorted sorted = sort(sort.input(), sort.keys(), wanted);
+    if (sorted == null) {
+      return;
+    }
+    DataChunk rows = sorted.rows;
+    PipelineSource source =
+        new OrderedSource(
+            Arrays.copyOf(rows.vectors(), sort.fields().size()),
+            sorted.order,
+            (int) Math.min(offset, rows.size()),
+            (int) Math.min(wanted, rows.size()));
+    MorselScheduler.run(query, source, to, demand);
+    query.memory().free(4L * sorted.order.length);
+    rows.release();
+  }
+
+  private void window(Window window, Stage.Factory to, MorselScheduler.Demand demand) {
+    Plan input = window.input();
+    List<Expression> columns = new ArrayList<>(input.columns());
+    window.calls().forEach(call -> columns.addAll(call.arguments()));
+    List<SortKey> by = new ArrayList<>();
+    window.partition().forEach(key -> by.add(SortKey.ascending(key)));
+    by.addAll(window.order());
+    List<String> names = Collections.nCopies(columns.size(), "");
+    Sorted sorted = sort(new Project(input, columns, names), by, Long.MAX_VALUE);
+    if (sorted == null) {
+      return;
+    }
+    DataChunk rows = sorted.rows;
+    rows.arrange(sorted.order, columns.size() + by.size(), query.memory());
+    query.memory().free(4L * sorted.order.length);
+    Vector[] all = new WindowFunctions(window, rows, query).compute();
+    MorselScheduler.run(query, new ChunkSource(all, rows.size()), to, demand);
+    rows.release();
+  }
+
+  private void limit(Limit limit, Stage.Factory to, MorselScheduler.Demand demand) {
+    long offset = limit.offset();
+    long wanted = limit.count() > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + limit.count();
+    Collector collector = new Collector(limit.fields(), query.memory(), wanted);
+    run(limit.input(), collector, collector::needsMore);
+    DataChunk rows = DataChunk.concat(collector.chunks(), limit.fields(), query.memory());
+    int from = (int) Math.min(offset, rows.size());
+    int end = (int) Math.min(wanted, rows.size());
+    int[] order = new int[end];
+    Arrays.setAll(order, i -> i);
+    MorselScheduler.run(query, new OrderedSource(rows.vectors(), order, from, end), to, demand);
+    rows.release();
+  }
+}

@@ -1,0 +1,91 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.plan.Field;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Rows that a query holds in memory: growing columns, for one thread at a time. */
+final class DataChunk {
+  private final List<ColumnBuilder> columns = new ArrayList<>();
+  private int size;
+
+  DataChunk(List<Field> fields, MemoryTracker memory) {
+    for (Field field : fields) {
+      columns.add(new ColumnBuilder(field.type(), memory));
+    }
+  }
+
+  void append(Batch batch) {
+    for (int i = 0; i < columns.size(); i++) {
+      columns.get(i).append(batch.column(i));
+    }
+    size += batch.size();
+  }
+
+  void append(Vector[] values, int from, int n) {
+    for (int i = 0; i < columns.size(); i++) {
+      columns.get(i).append(values[i], from, n);
+    }
+    size += n;
+  }
+
+  long memoryBytes() {
+    long bytes = 0;
+    for (ColumnBuilder column : columns) {
+      bytes += column.memoryBytes();
+    }
+    return bytes;
+  }
+
+  int size() {
+    return size;
+  }
+
+  Vector[] vectors() {
+    return columns.stream().map(ColumnBuilder::view).toArray(Vector[]::new);
+  }
+
+  /** Reorders the values of the first columns by a permutation of the rows. */
+  void arrange(int[] order, int n, MemoryTracker memory) {
+    Scratch scratch = new Scratch();
+    int[] places = scratch.ints();
+    for (int column = 0; column < n; column++) {
+      ColumnBuilder old = columns.get(column);
+      Vector values = old.view();
+      ColumnBuilder next = new ColumnBuilder(old.type(), memory);
+      for (int from = 0; from < size; from += Scratch.ROWS) {
+        Scratch.Mark mark = scratch.mark();
+        int rows = Math.min(Scratch.ROWS, size - from);
+        System.arraycopy(order, from, places, 0, rows);
+        next.append(values.gather(places, rows, false, scratch));
+        scratch.release(mark);
+      }
+      columns.set(column, next);
+      old.release();
+    }
+  }
+
+  /** Gives its memory back to the query; the chunk must not be used any more. */
+  void release() {
+    columns.forEach(ColumnBuilder::release);
+    columns.clear();
+  }
+
+  /** Concatenates all rows into one chunk and releases the other chunks. */
+  static DataChunk concat(List<DataChunk> chunks, List<Field> fields, MemoryTracker memory) {
+    if (chunks.size() == 1) {
+      return chunks.getFirst();
+    }
+    DataChunk all = new DataChunk(fields, memory);
+    for (DataChunk chunk : chunks) {
+      all.append(chunk.vectors(), 0, chunk.size);
+      chunk.release();
+    }
+    return all;
+  }
+}

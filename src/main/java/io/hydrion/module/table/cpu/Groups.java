@@ -1,0 +1,159 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.aggregate.Accumulator;
+import io.hydrion.module.table.aggregate.KeyHash;
+import io.hydrion.module.table.aggregate.KeyTable;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.OpenSegment;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.expression.Evaluator;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import java.util.Arrays;
+import java.util.List;
+
+/** The groups that one worker has found, with their aggregates. */
+final class Groups implements Stage {
+  private final QueryWorker worker;
+  private final Evaluator[] keys;
+  private final Evaluator[][] arguments;
+  private final Accumulator[] accumulators;
+  private final KeyTable table;
+  private final List<ColumnBuilder> keyValues;
+
+  Groups(Aggregate plan, QueryWorker worker) {
+    this.worker = worker;
+    MemoryTracker memory = worker.query.memory();
+    keys = plan.keys().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+    arguments = new Evaluator[plan.calls().size()][];
+    accumulators = new Accumulator[arguments.length];
+    for (int i = 0; i < arguments.length; i++) {
+      AggregateCall call = plan.calls().get(i);
+      arguments[i] = call.arguments().stream().map(Evaluator::of).toArray(Evaluator[]::new);
+      accumulators[i] = SortingAccumulator.of(call, worker.query);
+    }
+    List<Type> types = plan.keys().stream().map(Expression::type).toList();
+    table = new KeyTable(types.isEmpty() ? List.of(Type.I64) : types, memory);
+    keyValues = types.stream().map(type -> new ColumnBuilder(type, memory)).toList();
+  }
+
+  /** The number of groups. The single group of a global aggregate exists even without rows. */
+  int size() {
+    return keys.length == 0 ? 1 : table.size();
+  }
+
+  @Override
+  public void accept(Batch batch) {
+    Scratch scratch = batch.scratch();
+    int[] groups = keys.length == 0 ? null : number(evaluate(keys, batch), batch.size(), scratch);
+    for (int i = 0; i < accumulators.length; i++) {
+      Vector[] values = evaluate(arguments[i], batch);
+      if (accumulators[i] instanceof SortingAccumulator sorting) {
+        sorting.add(List.of(values), groups, batch.size());
+      } else {
+        accumulators[i].add(values.length == 0 ? null : values[0], groups, batch.size(), size());
+      }
+    }
+  }
+
+  private static Vector[] evaluate(Evaluator[] all, Batch batch) {
+    Vector[] values = new Vector[all.length];
+    for (int i = 0; i < all.length; i++) {
+      values[i] = all[i].evaluate(batch);
+    }
+    return values;
+  }
+
+  /** Finds the groups of keys, and keeps the keys of new ones. */
+  private int[] number(Vector[] values, int n, Scratch scratch) {
+    int[] groups = scratch.ints();
+    int next = table.size();
+    table.add(values, n, scratch, groups);
+    if (table.size() > next) {
+      int[] fresh = scratch.ints();
+      int count = 0;
+      for (int i = 0; i < n; i++) {
+        // New groups are numbered in the order of the rows.
+        fresh[count] = i;
+        boolean isNew = groups[i] == next;
+        next += isNew ? 1 : 0;
+        count += isNew ? 1 : 0;
+      }
+      for (int i = 0; i < values.length; i++) {
+        keyValues.get(i).append(values[i].gather(fresh, count, false, scratch));
+      }
+    }
+    return groups;
+  }
+
+  /**
+   * Merges in those groups of another worker whose keys fall in the given partition. Several
+   * threads may read the other worker's groups concurrently.
+   */
+  void merge(Groups other, int part, int parts) {
+    Scratch scratch = worker.scratch;
+    MemoryTracker memory = worker.query.memory();
+    int size = other.size();
+    memory.take(4L * size);
+    // Maps the other's groups to groups here; without keys there is only one.
+    int[] groups = new int[size];
+    List<OpenSegment> theirs =
+        other.keyValues.stream().map(column -> new OpenSegment(column.view(), 0)).toList();
+    for (int from = 0; from < size && keys.length > 0; from += Scratch.ROWS) {
+      worker.query.check();
+      Scratch.Mark mark = scratch.mark();
+      int n = Math.min(Scratch.ROWS, size - from);
+      Vector[] values = new Vector[keys.length];
+      for (int i = 0; i < values.length; i++) {
+        values[i] = theirs.get(i).read(from, n, scratch);
+      }
+      Batch all = Batch.of(n, values, scratch);
+      int[] rows = scratch.ints();
+      int count = KeyHash.select(values, n, part, parts, rows);
+      Batch own = all.select(rows, count);
+      for (int i = 0; i < values.length; i++) {
+        values[i] = own.column(i);
+      }
+      int[] numbers = number(values, count, scratch);
+      Arrays.fill(groups, from, from + n, -1);
+      for (int i = 0; i < count; i++) {
+        groups[from + rows[i]] = numbers[i];
+      }
+      scratch.release(mark);
+    }
+    for (int i = 0; i < accumulators.length; i++) {
+      accumulators[i].merge(other.accumulators[i], groups, size());
+    }
+    memory.free(4L * size);
+  }
+
+  /** The rows of the aggregation; the groups must not be used any more. */
+  Vector[] finish(List<Field> fields, MemoryTracker memory) {
+    Vector[] columns = new Vector[fields.size()];
+    for (int i = 0; i < keys.length; i++) {
+      columns[i] = keyValues.get(i).view();
+    }
+    table.release();
+    for (int i = 0; i < accumulators.length; i++) {
+      ColumnBuilder results = new ColumnBuilder(fields.get(keys.length + i).type(), memory);
+      accumulators[i].finish(size(), results);
+      accumulators[i].release();
+      columns[keys.length + i] = results.view();
+    }
+    return columns;
+  }
+
+  void release() {
+    table.release();
+    keyValues.forEach(ColumnBuilder::release);
+    for (Accumulator accumulator : accumulators) {
+      accumulator.release();
+    }
+  }
+}

@@ -1,0 +1,130 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.aggregate.LongTable;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Join;
+import java.util.Arrays;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A radix-partitioned hash join, for a right side whose hash table would not fit in the cache. Its
+ * stages buffer the left rows, and {@link #finish} joins the partitions in parallel. A buffer that
+ * reaches its limit is joined early. The order of the rows is lost.
+ */
+final class PartitionedJoin implements Stage.Factory {
+  private static final int ROWS_MIN = 1 << 21;
+
+  /** The left rows may take as much memory as a single hash table would at least. */
+  private static final long BUFFER_BYTES_PER_RIGHT_ROW = 32;
+
+  private final Join join;
+  private final Query query;
+  private final Stage.Factory to;
+  private final long bufferBytesMax;
+  private final Partitions right;
+  private final Queue<Partitions> left = new ConcurrentLinkedQueue<>();
+  private final Map<Integer, BuildSide> builds = new ConcurrentHashMap<>(Partitions.COUNT);
+
+  /**
+   * @param plan the right side, with its key as the last column
+   * @param rows the rows of that plan, which are released
+   */
+  PartitionedJoin(Join join, Plan plan, DataChunk rows, Query query, Stage.Factory to) {
+    this.join = join;
+    this.query = query;
+    this.to = to;
+    bufferBytesMax = BUFFER_BYTES_PER_RIGHT_ROW * rows.size() / Partitions.COUNT / query.threads();
+    right = new Partitions(plan.fields(), plan.columns().getLast(), query.memory());
+    drain(rows, new QueryWorker(query), right);
+  }
+
+  /** Whether the right rows are many, and have one numeric key that is too sparse for an array. */
+  static boolean isWorthwhile(Join join, DataChunk rows) {
+    if (rows.size() < ROWS_MIN || join.rightKeys().size() != 1) {
+      return false;
+    }
+    Vector keys = rows.vectors()[join.right().fields().size()];
+    return switch (keys.type().storage()) {
+      case BYTES -> false;
+      case DOUBLE -> true;
+      case LONG -> {
+        LongSummaryStatistics bounds =
+            Arrays.stream(keys.longs(), 0, rows.size()).summaryStatistics();
+        yield ((double) bounds.getMax() - bounds.getMin()) / rows.size() > LongTable.DIRECT_PER_KEY;
+      }
+    };
+  }
+
+  @Override
+  public Stage create(QueryWorker worker) {
+    return new Buffer(worker);
+  }
+
+  /** The left rows of one worker. */
+  private final class Buffer implements Stage {
+    private final Partitions rows =
+        new Partitions(join.left().fields(), join.leftKeys().getFirst(), query.memory());
+    private final QueryWorker worker;
+
+    /** Created on demand, because even an unused stage may have to be merged with the others. */
+    private @Nullable Stage next;
+
+    Buffer(QueryWorker worker) {
+      this.worker = worker;
+      left.add(rows);
+    }
+
+    @Override
+    public void accept(Batch batch) {
+      rows.accept(batch);
+      for (int part = 0; part < Partitions.COUNT; part++) {
+        if (rows.memoryBytes(part) > bufferBytesMax) {
+          if (next == null) {
+            next = to.create(worker);
+          }
+          drain(rows.take(part), worker, new Probe(join, build(part), query, next));
+        }
+      }
+    }
+  }
+
+  /** Joins the buffered rows, once all left rows have arrived. */
+  void finish() {
+    PipelineSource partitions =
+        new PipelineSource() {
+          @Override
+          public int morsels() {
+            return Partitions.COUNT;
+          }
+
+          @Override
+          public void run(int part, QueryWorker worker, Stage next) {
+            BuildSide build = build(part);
+            Probe probe = new Probe(join, build, query, next);
+            left.forEach(rows -> drain(rows.take(part), worker, probe));
+            builds.remove(part);
+            build.release();
+          }
+        };
+    MorselScheduler.run(query, partitions, to, MorselScheduler.Demand.UNORDERED);
+  }
+
+  private BuildSide build(int part) {
+    List<Type> types = List.of(join.rightKeys().getFirst().type());
+    return builds.computeIfAbsent(part, unused -> new BuildSide(right.take(part), types, query));
+  }
+
+  private static void drain(DataChunk rows, QueryWorker worker, Stage to) {
+    new ChunkSource(rows.vectors(), rows.size()).runAll(worker, to);
+    rows.release();
+  }
+}

@@ -1,0 +1,78 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.expression.Evaluator;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.SortKey;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Buffers rows for sorting, with the sort keys after their columns. If only the first rows are
+ * needed, the rest are discarded periodically.
+ */
+final class SortBuffer implements Stage {
+  /** The minimum number of rows buffered beyond those needed. */
+  private static final int SLACK = 32 * Scratch.ROWS;
+
+  private final List<Field> fields;
+  private final List<SortKey> by;
+  private final Evaluator[] keys;
+  private final QueryWorker worker;
+  private final long wanted;
+  private DataChunk rows;
+
+  SortBuffer(List<Field> columns, List<SortKey> by, long wanted, QueryWorker worker) {
+    this.by = by;
+    this.wanted = wanted;
+    this.worker = worker;
+    fields = new ArrayList<>(columns);
+    by.forEach(key -> fields.add(new Field("", key.value().type())));
+    keys = by.stream().map(key -> Evaluator.of(key.value())).toArray(Evaluator[]::new);
+    rows = new DataChunk(fields, worker.query.memory());
+  }
+
+  DataChunk rows() {
+    return rows;
+  }
+
+  List<Field> fields() {
+    return fields;
+  }
+
+  @Override
+  public void accept(Batch batch) {
+    int columns = fields.size() - keys.length;
+    rows.append(
+        new Batch(batch.size(), fields.size(), batch.scratch()) {
+          @Override
+          protected Vector load(int column) {
+            return column < columns ? batch.column(column) : keys[column - columns].evaluate(batch);
+          }
+        });
+    if (rows.size() - SLACK >= wanted && rows.size() / 2 >= wanted) {
+      prune();
+    }
+  }
+
+  private void prune() {
+    MemoryTracker memory = worker.query.memory();
+    Vector[] columns = rows.vectors();
+    int[] order = order(columns, rows.size(), by, worker.query);
+    DataChunk kept = new DataChunk(fields, memory);
+    new OrderedSource(columns, order, 0, (int) wanted).runAll(worker, kept::append);
+    memory.free(4L * order.length);
+    rows.release();
+    rows = kept;
+  }
+
+  /** Returns the sort order of rows whose last columns are the sort keys. */
+  static int[] order(Vector[] columns, int size, List<SortKey> by, Query query) {
+    Vector[] values = Arrays.copyOfRange(columns, columns.length - by.size(), columns.length);
+    return RadixSorter.sort(values, by, size, query);
+  }
+}

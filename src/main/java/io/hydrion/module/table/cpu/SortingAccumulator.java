@@ -1,0 +1,157 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.aggregate.Accumulator;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.SortKey;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Percentiles and STRING_AGG, which keep all values, and sort them at the end. */
+final class SortingAccumulator extends Accumulator {
+  private final AggregateCall call;
+  private final Query query;
+  private final ColumnBuilder groups;
+
+  /** The values, and then the keys of their order. No value is NULL. */
+  private final List<ColumnBuilder> columns = new ArrayList<>();
+
+  private SortingAccumulator(AggregateCall call, Query query) {
+    this.call = call;
+    this.query = query;
+    groups = new ColumnBuilder(Type.I64, query.memory());
+    call.arguments().forEach(e -> columns.add(new ColumnBuilder(e.type(), query.memory())));
+  }
+
+  /** The accumulator of any call. */
+  static Accumulator of(AggregateCall call, Query query) {
+    return call.parameter() == null
+        ? Accumulator.of(call, query.memory())
+        : new SortingAccumulator(call, query);
+  }
+
+  @Override
+  public void add(@Nullable Vector values, int @Nullable [] of, int n, int known) {
+    add(List.of(Objects.requireNonNull(values)), of, n);
+  }
+
+  /** Adds rows, with a vector for each of {@link AggregateCall#arguments}. */
+  void add(List<Vector> arguments, int @Nullable [] of, int n) {
+    for (int row = 0; row < n; row++) {
+      if (!arguments.getFirst().isNull(row)) {
+        add(arguments, row, of == null ? 0 : of[row]);
+      }
+    }
+  }
+
+  private void add(List<Vector> arguments, int row, long group) {
+    groups.append(group);
+    for (int i = 0; i < columns.size(); i++) {
+      columns.get(i).append(arguments.get(i), row, 1);
+    }
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] of, int known) {
+    SortingAccumulator more = (SortingAccumulator) other;
+    List<Vector> theirs = more.columns.stream().map(ColumnBuilder::view).toList();
+    long[] theirGroups = more.groups.view().longs();
+    for (int row = 0; row < more.groups.size(); row++) {
+      if (row % Scratch.ROWS == 0) {
+        query.check();
+      }
+      int group = of[(int) theirGroups[row]];
+      if (group >= 0) {
+        add(theirs, row, group);
+      }
+    }
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    Vector values = columns.getFirst().view();
+    long[] of = groups.view().longs();
+    int[] rows = sort();
+    int at = 0;
+    for (int group = 0; group < known; group++) {
+      if (group % Scratch.ROWS == 0) {
+        query.check();
+      }
+      // The rows that count move to the front.
+      int n = 0;
+      for (; at < rows.length && of[rows[at]] == group; at++) {
+        if (n == 0 || !call.distinct() || values.compare(rows[at], values, rows[n - 1]) != 0) {
+          rows[n++] = rows[at];
+        }
+      }
+      if (n == 0) {
+        to.appendNull();
+      } else if (call.kind() == AggregateCall.Kind.STRING_AGG) {
+        join(values, rows, n, to);
+      } else {
+        percentile(values, rows, n, to);
+      }
+    }
+    query.memory().free(4L * rows.length);
+  }
+
+  /** Without an order, STRING_AGG keeps its values as they came. */
+  private int[] sort() {
+    List<SortKey> by =
+        new ArrayList<>(List.of(SortKey.ascending(new Expression.Input(0, Type.I64))));
+    List<Vector> keys = new ArrayList<>(List.of(groups.view()));
+    by.addAll(call.order());
+    columns.stream().skip(1).forEach(column -> keys.add(column.view()));
+    if (call.order().isEmpty()
+        && (call.distinct() || call.kind() != AggregateCall.Kind.STRING_AGG)) {
+      by.add(SortKey.ascending(call.required()));
+      keys.add(columns.getFirst().view());
+    }
+    return RadixSorter.sort(keys.toArray(Vector[]::new), by, groups.size(), query);
+  }
+
+  private Object parameter() {
+    return Objects.requireNonNull(Objects.requireNonNull(call.parameter()).value());
+  }
+
+  private void join(Vector values, int[] rows, int n, ColumnBuilder to) {
+    byte[] separator = (byte[]) parameter();
+    StringPool pool = values.pool();
+    to.appendValue(new byte[0]);
+    for (int i = 0; i < n; i++) {
+      to.extendLast(separator, 0, i == 0 ? 0 : separator.length);
+      to.extendLast(pool.bytes(), pool.start(rows[i]), pool.length(rows[i]));
+    }
+  }
+
+  private void percentile(Vector values, int[] rows, int n, ColumnBuilder to) {
+    // As a decimal: 0.28 of 25 values are 7, and not a little more.
+    BigDecimal fraction = BigDecimal.valueOf((double) parameter());
+    if (call.kind() == AggregateCall.Kind.PERCENTILE_DISC) {
+      BigDecimal count = fraction.multiply(BigDecimal.valueOf(n)).setScale(0, RoundingMode.CEILING);
+      to.append(values, rows[Math.max(0, count.intValue() - 1)], 1);
+      return;
+    }
+    BigDecimal place = fraction.multiply(BigDecimal.valueOf(n - 1L));
+    int below = place.intValue();
+    double share = place.subtract(BigDecimal.valueOf(below)).doubleValue();
+    double low = values.doubles()[rows[below]];
+    double high = share == 0 ? low : values.doubles()[rows[below + 1]];
+    to.append(low == high ? low : low * (1 - share) + high * share);
+  }
+
+  @Override
+  public void release() {
+    groups.release();
+    columns.forEach(ColumnBuilder::release);
+  }
+}

@@ -1,0 +1,239 @@
+package io.hydrion.module.table.data;
+
+import java.math.BigDecimal;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Conversions between types, a vector at a time. */
+public final class Casts {
+  /** What becomes of a value that the new type can't hold. */
+  public enum OnError {
+    FAIL,
+    NULL
+  }
+
+  private Casts() {}
+
+  /** Whether there is a conversion at all. */
+  public static boolean exists(Type from, Type to) {
+    if (from.equals(to) || from.kind() == Type.Kind.TEXT || to.kind() == Type.Kind.TEXT) {
+      return true;
+    }
+    boolean fromTime = from.kind() == Type.Kind.DATE || from.kind() == Type.Kind.TIMESTAMP;
+    boolean toTime = to.kind() == Type.Kind.DATE || to.kind() == Type.Kind.TIMESTAMP;
+    return fromTime == toTime
+        && (from.storage() == Type.Storage.BYTES) == (to.storage() == Type.Storage.BYTES);
+  }
+
+  /** Whether every value of one type can be represented in the other. */
+  public static boolean isLossless(Type from, Type to) {
+    if (from.equals(to)) {
+      return true;
+    }
+    return switch (from.kind()) {
+      case BOOL -> to.isNumber() && to.kind() != Type.Kind.DECIMAL;
+      case I32 -> to.kind() == Type.Kind.I64 || to.kind() == Type.Kind.F64;
+      case F32 -> to.kind() == Type.Kind.F64;
+      case DATE -> to.kind() == Type.Kind.TIMESTAMP;
+      case DECIMAL ->
+          to.kind() == Type.Kind.DECIMAL
+              && to.scale() >= from.scale()
+              && to.precision() - to.scale() >= from.precision() - from.scale();
+      case TEXT -> to.kind() == Type.Kind.BYTES;
+      case I64, F64, TIMESTAMP, BYTES -> false;
+    };
+  }
+
+  /**
+   * Converts values of {@link Scratch#ROWS} rows at most; {@link #exists} must hold for the types.
+   */
+  public static Vector cast(Vector from, Type to, OnError onError, Scratch scratch) {
+    Type type = from.type();
+    if (type.equals(to)) {
+      return from;
+    }
+    if (isWidening(type, to)) {
+      return from.as(to);
+    }
+    if (to.kind() == Type.Kind.F64 && type.storage() == Type.Storage.LONG) {
+      return toDoubles(from, scratch);
+    }
+    int n = from.size();
+    boolean[] nulls = scratch.flags();
+    if (from.nulls() == null) {
+      Arrays.fill(nulls, 0, n, false);
+    } else {
+      System.arraycopy(from.nulls(), 0, nulls, 0, n);
+    }
+    long[] longs = to.storage() == Type.Storage.LONG ? scratch.longs() : null;
+    double[] doubles = to.storage() == Type.Storage.DOUBLE ? scratch.doubles() : null;
+    ColumnBuilder strings =
+        to.storage() == Type.Storage.BYTES
+            ? new ColumnBuilder(to, MemoryTracker.unlimited())
+            : null;
+    for (int i = 0; i < n; i++) {
+      if (!nulls[i]) {
+        try {
+          convert(from, i, to, longs, doubles, strings);
+          continue;
+        } catch (TableException e) {
+          if (onError == OnError.FAIL) {
+            throw e;
+          }
+          nulls[i] = true;
+        }
+      }
+      clear(i, longs, doubles, strings);
+    }
+    if (longs != null) {
+      return Vector.ofLongs(to, n, longs, nulls);
+    }
+    return doubles != null
+        ? Vector.ofDoubles(to, n, doubles, nulls)
+        : Vector.ofStrings(to, n, Objects.requireNonNull(strings).view().pool(), null, nulls);
+  }
+
+  /** Whether the stored values are the same in both types. */
+  private static boolean isWidening(Type from, Type to) {
+    return switch (from.kind()) {
+      case BOOL -> to.isInteger();
+      case I32 -> to.kind() == Type.Kind.I64;
+      case F32 -> to.kind() == Type.Kind.F64;
+      case TEXT -> to.kind() == Type.Kind.BYTES;
+      case DECIMAL -> isLossless(from, to) && from.scale() == to.scale();
+      case I64, F64, DATE, TIMESTAMP, BYTES -> false;
+    };
+  }
+
+  private static Vector toDoubles(Vector from, Scratch scratch) {
+    long[] values = from.longs();
+    double[] to = scratch.doubles();
+    double divisor = Decimals.power(from.type().scale());
+    if (from.type().scale() == 0) {
+      for (int i = 0; i < from.size(); i++) {
+        to[i] = values[i];
+      }
+    } else {
+      for (int i = 0; i < from.size(); i++) {
+        to[i] = values[i] / divisor;
+      }
+    }
+    return Vector.ofDoubles(Type.F64, from.size(), to, from.nulls());
+  }
+
+  private static void clear(
+      int row,
+      long @Nullable [] longs,
+      double @Nullable [] doubles,
+      @Nullable ColumnBuilder strings) {
+    if (longs != null) {
+      longs[row] = 0;
+    } else if (doubles != null) {
+      doubles[row] = 0;
+    } else if (strings != null) {
+      strings.appendNull();
+    }
+  }
+
+  private static void convert(
+      Vector from,
+      int row,
+      Type to,
+      long @Nullable [] longs,
+      double @Nullable [] doubles,
+      @Nullable ColumnBuilder strings) {
+    if (longs != null) {
+      longs[row] = toLong(from, row, to);
+    } else if (doubles != null) {
+      doubles[row] = toDouble(from, row, to);
+    } else if (strings != null) {
+      byte[] text = ValueText.format(from, row);
+      ValueText.append(strings, text, 0, text.length);
+    }
+  }
+
+  private static double toDouble(Vector from, int row, Type to) {
+    double value =
+        switch (from.type().storage()) {
+          case LONG -> from.longs()[row] / (double) Decimals.power(from.type().scale());
+          case DOUBLE -> from.doubles()[row];
+          case BYTES -> {
+            StringPool pool = from.pool();
+            int entry = from.entry(row);
+            yield ValueText.parseDouble(to, pool.bytes(), pool.start(entry), pool.length(entry));
+          }
+        };
+    return to.kind() == Type.Kind.F32 ? toFloat(value) : value;
+  }
+
+  /** Rounds to a float, and fails when a finite number would become infinite. */
+  static double toFloat(double value) {
+    float single = (float) value;
+    if (Float.isInfinite(single) && !Double.isInfinite(value)) {
+      throw TableException.value("%s is out of range for F32", value);
+    }
+    return single;
+  }
+
+  private static long toLong(Vector from, int row, Type to) {
+    return switch (from.type().storage()) {
+      case LONG -> toLong(from.longs()[row], from.type(), to);
+      case DOUBLE -> toLong(from.doubles()[row], to);
+      case BYTES -> {
+        StringPool pool = from.pool();
+        int entry = from.entry(row);
+        yield ValueText.parseLong(to, pool.bytes(), pool.start(entry), pool.length(entry));
+      }
+    };
+  }
+
+  /** Converts one stored value; rounds halves away from zero. */
+  public static long toLong(long value, Type from, Type to) {
+    return switch (to.kind()) {
+      case BOOL -> value == 0 ? 0 : 1;
+      case I32, I64 -> {
+        long whole =
+            from.scale() == 0 ? value : Decimals.divide(value, Decimals.power(from.scale()));
+        if (to.kind() == Type.Kind.I32 && whole != (int) whole) {
+          throw TableException.value("%d is out of range for I32", whole);
+        }
+        yield whole;
+      }
+      case DECIMAL -> rescale(value, from, to);
+      case DATE -> Math.floorDiv(value, Times.DAY_US);
+      case TIMESTAMP -> value * Times.DAY_US;
+      case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(to.toString());
+    };
+  }
+
+  private static long rescale(long value, Type from, Type to) {
+    int more = to.scale() - from.scale();
+    long factor = Decimals.power(Math.abs(more));
+    long limit = Decimals.power(to.precision());
+    boolean fits = more < 0 || Math.multiplyHigh(value, factor) == (value * factor) >> 63;
+    long scaled = more < 0 ? Decimals.divide(value, factor) : value * factor;
+    if (!fits || scaled <= -limit || scaled >= limit) {
+      throw Decimals.tooLarge(Decimals.format(value, from.scale()), to);
+    }
+    return scaled;
+  }
+
+  private static long toLong(double value, Type to) {
+    if (to.kind() == Type.Kind.BOOL) {
+      return value == 0 ? 0 : 1;
+    }
+    if (!Double.isFinite(value)) {
+      throw TableException.value("%s is out of range for %s", value, to);
+    }
+    if (to.kind() == Type.Kind.DECIMAL) {
+      return Decimals.of(BigDecimal.valueOf(value), to);
+    }
+    double whole = Math.rint(value);
+    double limit = to.kind() == Type.Kind.I32 ? 0x1p31 : 0x1p63;
+    if (whole < -limit || whole >= limit) {
+      throw TableException.value("%s is out of range for %s", value, to);
+    }
+    return (long) whole;
+  }
+}

@@ -1,0 +1,91 @@
+package io.hydrion.module.table.data;
+
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+
+/** Unscaled decimals of 18 digits: powers of ten, rounding, text. */
+public final class Decimals {
+  private static final long[] POWERS = new long[Type.MAX_PRECISION + 1];
+
+  static {
+    POWERS[0] = 1;
+    for (int i = 1; i < POWERS.length; i++) {
+      POWERS[i] = 10 * POWERS[i - 1];
+    }
+  }
+
+  private Decimals() {}
+
+  /** Ten to a power of 0 to 18. */
+  public static long power(int exponent) {
+    return POWERS[exponent];
+  }
+
+  /** Divides and rounds to the nearest, halves away from zero. */
+  public static long divide(long value, long by) {
+    long quotient = value / by;
+    long rest = Math.abs(value % by);
+    return rest >= by - rest ? quotient + Long.signum(value) : quotient;
+  }
+
+  /** The unscaled value of a number, rounded; fails if it has too many digits. */
+  static long of(BigDecimal value, Type type) {
+    // Check the number of integer digits first: 1e999999999 must not be expanded.
+    long whole = (long) value.precision() - value.scale();
+    if (value.signum() != 0 && whole > type.precision() - type.scale()) {
+      throw tooLarge(value.round(new MathContext(20)).toString(), type);
+    }
+    if (value.signum() == 0 || whole < -type.scale()) {
+      return 0;
+    }
+    long unscaled = value.setScale(type.scale(), RoundingMode.HALF_UP).unscaledValue().longValue();
+    if (Math.abs(unscaled) >= POWERS[type.precision()]) {
+      throw tooLarge(value.toString(), type);
+    }
+    return unscaled;
+  }
+
+  static TableException tooLarge(String value, Type type) {
+    return TableException.value("%s is out of range for %s", value, type);
+  }
+
+  static long parse(byte[] a, int off, int len, Type type) {
+    int i = off;
+    int end = off + len;
+    boolean negative = len > 0 && a[i] == '-';
+    i += len > 0 && (a[i] == '-' || a[i] == '+') ? 1 : 0;
+    int start = i;
+    long value = 0;
+    int after = -1;
+    for (; i < end && after < type.scale(); i++) {
+      if (a[i] == '.' && after < 0) {
+        after = 0;
+      } else if (a[i] >= '0' && a[i] <= '9') {
+        value = 10 * value + a[i] - '0';
+        after += after < 0 ? 0 : 1;
+      } else {
+        break;
+      }
+    }
+    int digits = i - start - (after < 0 ? 0 : 1);
+    int more = type.scale() - Math.max(after, 0);
+    if (i == end && digits > 0 && digits + more <= Type.MAX_PRECISION) {
+      value *= POWERS[more];
+      if (value < POWERS[type.precision()]) {
+        return negative ? -value : value;
+      }
+    }
+    try {
+      return of(new BigDecimal(Bytes.string(a, off, len)), type);
+    } catch (NumberFormatException e) {
+      throw ValueText.unreadable(a, off, len, type);
+    }
+  }
+
+  /** Formats an unscaled value with its decimal point. */
+  public static String format(long unscaled, int scale) {
+    return BigDecimal.valueOf(unscaled, scale).toPlainString();
+  }
+}

@@ -1,0 +1,97 @@
+package io.hydrion.module.table.data;
+
+import io.hydrion.util.SeededHash;
+import java.util.Arrays;
+import java.util.concurrent.ThreadLocalRandom;
+
+/** A set of byte strings, numbered from 0 in insertion order. */
+public final class StringTable {
+  private static final int FIRST = 64;
+
+  private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
+  private final MemoryTracker memory;
+  private final ColumnBuilder strings;
+
+  /** For each string, the upper half of its hash. */
+  private int[] hashes = new int[FIRST];
+
+  /** A string's number plus one, or 0; open addressing, at most half full. */
+  private int[] slots = new int[2 * FIRST];
+
+  private StringPool pool = StringPool.EMPTY;
+
+  public StringTable(MemoryTracker memory) {
+    this.memory = memory;
+    memory.take(12L * FIRST);
+    strings = new ColumnBuilder(Type.BYTES, memory);
+  }
+
+  public int size() {
+    return strings.size();
+  }
+
+  public StringPool pool() {
+    return pool;
+  }
+
+  /** The number of a string, which is added when it is new. */
+  public int add(StringPool from, int entry) {
+    long hash = from.hash(entry, seed);
+    int slot = find(from, entry, hash);
+    if (slots[slot] > 0) {
+      return slots[slot] - 1;
+    }
+    int number = strings.size();
+    strings.append(from.bytes(), from.start(entry), from.length(entry));
+    pool = strings.view().pool();
+    slots[slot] = number + 1;
+    if (number == hashes.length) {
+      memory.take(4L * number);
+      hashes = Arrays.copyOf(hashes, 2 * number);
+    }
+    hashes[number] = (int) (hash >>> 32);
+    if (2 * (number + 1) > slots.length) {
+      grow();
+    }
+    return number;
+  }
+
+  /** The number of a string, or -1. */
+  public int find(StringPool from, int entry) {
+    return slots[find(from, entry, from.hash(entry, seed))] - 1;
+  }
+
+  private int find(StringPool from, int entry, long hash) {
+    int mask = slots.length - 1;
+    int check = (int) (hash >>> 32);
+    int slot = (int) hash & mask;
+    while (slots[slot] > 0) {
+      int number = slots[slot] - 1;
+      if (hashes[number] == check && pool.equal(number, from, entry)) {
+        break;
+      }
+      slot = (slot + 1) & mask;
+    }
+    return slot;
+  }
+
+  private void grow() {
+    memory.take(4L * slots.length);
+    int[] larger = new int[2 * slots.length];
+    int mask = larger.length - 1;
+    for (int i = 0; i < strings.size(); i++) {
+      int slot = (int) pool.hash(i, seed) & mask;
+      while (larger[slot] > 0) {
+        slot = (slot + 1) & mask;
+      }
+      larger[slot] = i + 1;
+    }
+    slots = larger;
+  }
+
+  /** Releases the accounted memory; the table must not be used any more. */
+  public void release() {
+    strings.release();
+    memory.free(4L * slots.length + 4L * hashes.length);
+  }
+}

@@ -1,0 +1,159 @@
+package io.hydrion.module.table.data;
+
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The type of a column or an expression. Precision and scale are those of a DECIMAL, 0 for others.
+ */
+public record Type(Kind kind, int precision, int scale) {
+  /** The kind of a type; the id is what is written to disk. */
+  public enum Kind {
+    BOOL(1, Storage.LONG),
+    I32(2, Storage.LONG),
+    I64(3, Storage.LONG),
+    F32(4, Storage.DOUBLE),
+    F64(5, Storage.DOUBLE),
+    /** An unscaled 64-bit number, so 18 digits at most. */
+    DECIMAL(6, Storage.LONG),
+    /** Days since 1970-01-01. */
+    DATE(7, Storage.LONG),
+    /** Microseconds since 1970-01-01 00:00:00 UTC. */
+    TIMESTAMP(8, Storage.LONG),
+    /** UTF-8. */
+    TEXT(9, Storage.BYTES),
+    BYTES(10, Storage.BYTES);
+
+    private final int id;
+    private final Storage storage;
+
+    Kind(int id, Storage storage) {
+      this.id = id;
+      this.storage = storage;
+    }
+
+    public int id() {
+      return id;
+    }
+  }
+
+  /** The kind of array that holds a type's values during computation. */
+  public enum Storage {
+    LONG,
+    DOUBLE,
+    BYTES
+  }
+
+  /** The maximum precision of a DECIMAL. */
+  public static final int MAX_PRECISION = 18;
+
+  public static final Type BOOL = new Type(Kind.BOOL, 0, 0);
+  public static final Type I32 = new Type(Kind.I32, 0, 0);
+  public static final Type I64 = new Type(Kind.I64, 0, 0);
+  public static final Type F32 = new Type(Kind.F32, 0, 0);
+  public static final Type F64 = new Type(Kind.F64, 0, 0);
+  public static final Type DATE = new Type(Kind.DATE, 0, 0);
+  public static final Type TIMESTAMP = new Type(Kind.TIMESTAMP, 0, 0);
+  public static final Type TEXT = new Type(Kind.TEXT, 0, 0);
+  public static final Type BYTES = new Type(Kind.BYTES, 0, 0);
+
+  private static final Pattern DECIMAL =
+      Pattern.compile("DECIMAL\\s*\\(\\s*(\\d{1,2})\\s*(?:,\\s*(\\d{1,2})\\s*)?\\)");
+
+  public Type {
+    boolean decimal = kind == Kind.DECIMAL;
+    if (decimal
+        ? precision < 1 || precision > MAX_PRECISION || scale < 0 || scale > precision
+        : precision != 0 || scale != 0) {
+      throw TableException.invalid(
+          "invalid type %s(%d,%d): a DECIMAL has 1 to %d digits, and no more than those after the"
+              + " point",
+          kind, precision, scale, MAX_PRECISION);
+    }
+  }
+
+  public static Type decimal(int precision, int scale) {
+    return new Type(Kind.DECIMAL, precision, scale);
+  }
+
+  /** Parses a case-insensitive type name: {@code i32}, {@code DECIMAL(12,2)}. */
+  public static Type parse(String text) {
+    String name = text.strip().toUpperCase(Locale.ROOT);
+    Matcher decimal = DECIMAL.matcher(name);
+    if (decimal.matches()) {
+      String scale = decimal.group(2);
+      return decimal(
+          Integer.parseInt(decimal.group(1)), scale == null ? 0 : Integer.parseInt(scale));
+    }
+    for (Kind kind : Kind.values()) {
+      if (kind != Kind.DECIMAL && kind.name().equals(name)) {
+        return new Type(kind, 0, 0);
+      }
+    }
+    throw TableException.invalid(
+        "unknown type '%s': there are BOOL, I32, I64, F32, F64, DECIMAL(p,s), DATE, TIMESTAMP,"
+            + " TEXT, BYTES",
+        text);
+  }
+
+  /** Restores a type from its serialized form. */
+  public static Type of(int id, int precision, int scale) {
+    for (Kind kind : Kind.values()) {
+      if (kind.id == id) {
+        return new Type(kind, precision, scale);
+      }
+    }
+    throw TableException.format("unknown type %d", id);
+  }
+
+  public Storage storage() {
+    return kind.storage;
+  }
+
+  /** Whether a stored integer is a value of the type. */
+  public boolean holds(long value) {
+    return value >= min() && value <= max();
+  }
+
+  /** The smallest stored integer that is a value of the type. */
+  public long min() {
+    return switch (kind) {
+      case BOOL -> 0;
+      case I32 -> Integer.MIN_VALUE;
+      case DECIMAL -> 1 - Decimals.power(precision);
+      case DATE -> Times.FIRST_DAY;
+      case TIMESTAMP -> Times.FIRST_DAY * Times.DAY_US;
+      case I64, F32, F64, TEXT, BYTES -> Long.MIN_VALUE;
+    };
+  }
+
+  /** The largest stored integer that is a value of the type. */
+  public long max() {
+    return switch (kind) {
+      case BOOL -> 1;
+      case I32 -> Integer.MAX_VALUE;
+      case DECIMAL -> Decimals.power(precision) - 1;
+      case DATE -> Times.LAST_DAY;
+      case TIMESTAMP -> (Times.LAST_DAY + 1) * Times.DAY_US - 1;
+      case I64, F32, F64, TEXT, BYTES -> Long.MAX_VALUE;
+    };
+  }
+
+  public boolean isInteger() {
+    return kind == Kind.I32 || kind == Kind.I64;
+  }
+
+  public boolean isFloat() {
+    return kind.storage == Storage.DOUBLE;
+  }
+
+  public boolean isNumber() {
+    return isInteger() || isFloat() || kind == Kind.DECIMAL;
+  }
+
+  @Override
+  public String toString() {
+    return kind == Kind.DECIMAL ? "DECIMAL(" + precision + "," + scale + ")" : kind.name();
+  }
+}

@@ -1,0 +1,139 @@
+package io.hydrion.module.table.data;
+
+import io.hydrion.util.Bytes;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.regex.Pattern;
+
+/** Converts values to and from text, for client input, CSV and TEXT casts. */
+public final class ValueText {
+  private static final int SHOWN_MAX = 60;
+
+  /** The longest number or time. An F64 with all of its digits takes about 1,100 bytes. */
+  private static final int NUMBER_BYTES_MAX = 4096;
+
+  /** pandas writes the integers of a column with NULLs as {@code 1.0}. */
+  private static final Pattern ZERO_FRACTION = Pattern.compile("\\.0++\\z");
+
+  private ValueText() {}
+
+  /** Reads a text as a value of the column's type and adds it. */
+  public static void append(ColumnBuilder to, byte[] a, int off, int len) {
+    switch (to.type().storage()) {
+      case LONG -> to.append(parseLong(to.type(), a, off, len));
+      case DOUBLE -> to.append(parseDouble(to.type(), a, off, len));
+      case BYTES -> {
+        if (to.type().kind() == Type.Kind.TEXT && !Utf8.isValid(a, off, len)) {
+          throw TableException.value("a TEXT must be UTF-8; BYTES may hold anything");
+        }
+        to.append(a, off, len);
+      }
+    }
+  }
+
+  private static void checkLength(Type type, byte[] a, int off, int len) {
+    if (len > NUMBER_BYTES_MAX) {
+      throw unreadable(a, off, len, type);
+    }
+  }
+
+  static long parseLong(Type type, byte[] a, int off, int len) {
+    checkLength(type, a, off, len);
+    return switch (type.kind()) {
+      case BOOL -> parseBool(a, off, len);
+      case I32, I64 -> parseInteger(type, a, off, len);
+      case DECIMAL -> Decimals.parse(a, off, len, type);
+      case DATE -> Times.parseDate(a, off, len);
+      case TIMESTAMP -> Times.parseTimestamp(a, off, len);
+      case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(type.toString());
+    };
+  }
+
+  private static long parseBool(byte[] a, int off, int len) {
+    return switch (Bytes.string(a, off, Math.min(len, 6)).toLowerCase(Locale.ROOT)) {
+      case "true", "t", "1" -> 1;
+      case "false", "f", "0" -> 0;
+      default -> throw unreadable(a, off, len, Type.BOOL);
+    };
+  }
+
+  private static long parseInteger(Type type, byte[] a, int off, int len) {
+    long value;
+    if (Bytes.isLong(a, off, len)) {
+      value = Bytes.parseLong(a, off, len);
+    } else {
+      try {
+        value = Long.parseLong(ZERO_FRACTION.matcher(Bytes.string(a, off, len)).replaceFirst(""));
+      } catch (NumberFormatException e) {
+        throw unreadable(a, off, len, type);
+      }
+    }
+    if (type.kind() == Type.Kind.I32 && value != (int) value) {
+      throw TableException.value("%d is out of range for I32", value);
+    }
+    return value;
+  }
+
+  static double parseDouble(Type type, byte[] a, int off, int len) {
+    checkLength(type, a, off, len);
+    String text = Bytes.string(a, off, len);
+    switch (text.toLowerCase(Locale.ROOT)) {
+      case "nan" -> {
+        return Double.NaN;
+      }
+      case "inf", "+inf", "infinity" -> {
+        return Double.POSITIVE_INFINITY;
+      }
+      case "-inf", "-infinity" -> {
+        return Double.NEGATIVE_INFINITY;
+      }
+      default -> {
+        // Java reads hexadecimal numbers, suffixes and blanks as well.
+        for (int i = 0; i < text.length(); i++) {
+          if ("0123456789+-.eE".indexOf(text.charAt(i)) < 0) {
+            throw unreadable(a, off, len, type);
+          }
+        }
+        try {
+          double value =
+              type.kind() == Type.Kind.F32 ? Float.parseFloat(text) : Double.parseDouble(text);
+          if (Double.isInfinite(value)) {
+            throw unreadable(a, off, len, type);
+          }
+          return value;
+        } catch (NumberFormatException e) {
+          throw unreadable(a, off, len, type);
+        }
+      }
+    }
+  }
+
+  static TableException unreadable(byte[] a, int off, int len, Type type) {
+    String text = new String(a, off, Math.min(len, SHOWN_MAX), StandardCharsets.UTF_8);
+    return TableException.value("'%s' is not a valid %s", text, type);
+  }
+
+  /** The text of a value that is not NULL; {@link #append} reads it back. */
+  public static byte[] format(Vector values, int row) {
+    return values.type().storage() == Type.Storage.BYTES
+        ? values.pool().get(values.entry(row))
+        : Bytes.of(
+            values.type().isFloat()
+                ? format(values.type(), values.doubles()[row])
+                : format(values.type(), values.longs()[row]));
+  }
+
+  static String format(Type type, double value) {
+    return type.kind() == Type.Kind.F32 ? Float.toString((float) value) : Double.toString(value);
+  }
+
+  public static String format(Type type, long value) {
+    return switch (type.kind()) {
+      case BOOL -> value == 0 ? "false" : "true";
+      case DECIMAL -> Decimals.format(value, type.scale());
+      case DATE -> Times.formatDate(value);
+      case TIMESTAMP -> Times.formatTimestamp(value);
+      case I32, I64, F32, F64, TEXT, BYTES -> Long.toString(value);
+    };
+  }
+}

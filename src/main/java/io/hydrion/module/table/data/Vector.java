@@ -1,0 +1,124 @@
+package io.hydrion.module.table.data;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Values of one type for a run of rows. {@link Type#storage} determines which array holds them: row
+ * {@code i} is {@code longs[i]}, {@code doubles[i]}, or string {@link #entry entry(i)} of the pool.
+ * The value stored for a NULL row is undefined. A vector of a batch is valid until its scratch
+ * arrays are released.
+ *
+ * @param nulls flags for the NULL rows, or null if there are none
+ */
+public record Vector(
+    Type type,
+    int size,
+    long[] longs,
+    double[] doubles,
+    StringPool pool,
+    int @Nullable [] entries,
+    boolean @Nullable [] nulls) {
+  private static final long[] NO_LONGS = {};
+  private static final double[] NO_DOUBLES = {};
+
+  public static Vector ofLongs(Type type, int size, long[] longs, boolean @Nullable [] nulls) {
+    return new Vector(type, size, longs, NO_DOUBLES, StringPool.EMPTY, null, nulls);
+  }
+
+  public static Vector ofDoubles(Type type, int size, double[] values, boolean @Nullable [] nulls) {
+    return new Vector(type, size, NO_LONGS, values, StringPool.EMPTY, null, nulls);
+  }
+
+  /** Strings of a pool; without entries row {@code i} is string {@code i}. */
+  public static Vector ofStrings(
+      Type type, int size, StringPool pool, int @Nullable [] entries, boolean @Nullable [] nulls) {
+    return new Vector(type, size, NO_LONGS, NO_DOUBLES, pool, entries, nulls);
+  }
+
+  /** The index of a row's string in the pool. */
+  public int entry(int row) {
+    return entries == null ? row : entries[row];
+  }
+
+  public boolean isNull(int row) {
+    return nulls != null && nulls[row];
+  }
+
+  /** Compares a row with one of a vector of the same type. Neither is NULL. */
+  public int compare(int row, Vector other, int otherRow) {
+    return switch (type.storage()) {
+      case LONG -> Long.compare(longs[row], other.longs[otherRow]);
+      case DOUBLE ->
+          Long.compare(Doubles.order(doubles[row]), Doubles.order(other.doubles[otherRow]));
+      case BYTES -> pool.compare(entry(row), other.pool, other.entry(otherRow));
+    };
+  }
+
+  /** The same values as another type of the same storage. */
+  public Vector as(Type other) {
+    return new Vector(other, size, longs, doubles, pool, entries, nulls);
+  }
+
+  /** The first rows. */
+  public Vector first(int n) {
+    return new Vector(type, n, longs, doubles, pool, entries, nulls);
+  }
+
+  /** A Long, a Double, a byte[], or null. */
+  public @Nullable Object get(int row) {
+    if (isNull(row)) {
+      return null;
+    }
+    return switch (type.storage()) {
+      case LONG -> longs[row];
+      case DOUBLE -> doubles[row];
+      case BYTES -> pool.get(entry(row));
+    };
+  }
+
+  /** The rows at {@code n} positions, {@link Scratch#ROWS} at most; -1 stands for a NULL. */
+  public Vector gather(int[] rows, int n, boolean mayMiss, Scratch scratch) {
+    boolean[] missing = nulls == null && !mayMiss ? null : gatherNulls(rows, n, scratch);
+    return switch (type.storage()) {
+      case LONG -> {
+        long[] to = scratch.longs();
+        if (mayMiss) {
+          for (int i = 0; i < n; i++) {
+            to[i] = rows[i] < 0 ? 0 : longs[rows[i]];
+          }
+        } else {
+          gather(longs, rows, n, to);
+        }
+        yield ofLongs(type, n, to, missing);
+      }
+      case DOUBLE -> {
+        double[] to = scratch.doubles();
+        for (int i = 0; i < n; i++) {
+          to[i] = rows[i] < 0 ? 0 : doubles[rows[i]];
+        }
+        yield ofDoubles(type, n, to, missing);
+      }
+      case BYTES -> {
+        int[] to = scratch.ints();
+        for (int i = 0; i < n; i++) {
+          to[i] = rows[i] < 0 ? 0 : entry(rows[i]);
+        }
+        yield ofStrings(type, n, pool, to, missing);
+      }
+    };
+  }
+
+  private static void gather(long[] from, int[] rows, int n, long[] to) {
+    for (int i = 0; i < n; i++) {
+      to[i] = from[rows[i]];
+    }
+  }
+
+  private boolean[] gatherNulls(int[] rows, int n, Scratch scratch) {
+    boolean[] to = scratch.flags();
+    for (int i = 0; i < n; i++) {
+      to[i] = rows[i] < 0 || (nulls != null && nulls[rows[i]]);
+    }
+    return to;
+  }
+}

@@ -1,0 +1,55 @@
+package io.hydrion.module.table.encoding;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Vector;
+import org.jspecify.annotations.Nullable;
+
+/** The values of one column in one row group: immutable, and read by any number of threads. */
+public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment, StringSegment {
+
+  int size();
+
+  /** Decodes at most {@link Scratch#ROWS} values, starting at a multiple of that number. */
+  Vector read(int from, int n, Scratch scratch);
+
+  /** The value as returned by {@link Vector#get}. */
+  @Nullable Object get(int row);
+
+  /** Whether any row is NULL. */
+  boolean hasNulls();
+
+  /** Appends a value. A string is not copied before the column has accounted for it. */
+  default void copy(int row, ColumnBuilder to) {
+    to.appendValue(get(row));
+  }
+
+  /**
+   * Whether any row may satisfy a comparison with a non-NULL value, judging by the minimum and
+   * maximum.
+   */
+  boolean mayMatch(Comparison comparison, Object value);
+
+  long memoryBytes();
+
+  /** This segment, encoded as by {@link #encode(Vector, boolean)} if it is still open. */
+  default Segment encoded(boolean needsDictionary) {
+    return this instanceof OpenSegment open ? encode(open.values(), needsDictionary) : this;
+  }
+
+  /** Encodes all rows of a vector. */
+  static Segment encode(Vector values) {
+    return encode(values, false);
+  }
+
+  /** Encodes all rows of a vector; strings can be given a dictionary even if they rarely repeat. */
+  static Segment encode(Vector values, boolean needsDictionary) {
+    long[] nulls = NullBits.of(values);
+    return switch (values.type().storage()) {
+      case LONG -> LongSegment.of(values, nulls);
+      case DOUBLE -> DoubleSegment.of(values, nulls);
+      case BYTES -> StringSegment.of(values, nulls, needsDictionary);
+    };
+  }
+}

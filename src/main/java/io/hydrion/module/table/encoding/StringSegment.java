@@ -1,0 +1,135 @@
+package io.hydrion.module.table.encoding;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.StringTable;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Text and byte strings. They are dictionary-encoded if they repeat, and otherwise stored in row
+ * order without codes.
+ *
+ * @param codes each row's index in the pool, or empty if row {@code i} is string {@code i}
+ * @param low the index in the pool of the smallest string, or -1 when all rows are NULL
+ * @param high that of the largest
+ */
+record StringSegment(
+    Type type, int size, StringPool pool, Longs codes, long[] nulls, int low, int high)
+    implements Segment {
+  static final Longs NO_CODES = new Longs.Plain(new long[0]);
+
+  static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
+    int n = from.size();
+    long[] codes = new long[n];
+    StringPool dictionary = dictionary(from, nulls, needsDictionary ? n : dictionaryMax(n), codes);
+    return dictionary == null
+        ? of(from.type(), exact(from).trimmed(), NO_CODES, nulls, n)
+        : of(from.type(), dictionary.trimmed(), Longs.encode(codes, n), nulls, n);
+  }
+
+  /** Unless it is required, a dictionary must save at least half of the strings. */
+  static int dictionaryMax(int rows) {
+    return rows / 2 + 1;
+  }
+
+  /** The distinct strings, with each row's code; null if there are too many. */
+  private static @Nullable StringPool dictionary(
+      Vector from, long[] nulls, int stringsMax, long[] codes) {
+    StringTable distinct = new StringTable(MemoryTracker.unlimited());
+    long last = 0;
+    for (int i = 0; i < codes.length; i++) {
+      last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
+      codes[i] = last;
+      if (distinct.size() > stringsMax) {
+        return null;
+      }
+    }
+    return distinct.pool();
+  }
+
+  /** Computes the bounds of strings whose codes are known to be valid. */
+  static StringSegment of(Type type, StringPool pool, Longs codes, long[] nulls, int size) {
+    boolean coded = codes.size() > 0;
+    TableException.checkFormat(
+        coded || pool.size() == size, "a column has too few or too many strings");
+    int lowest = -1;
+    int highest = -1;
+    for (int i = 0; i < pool.size(); i++) {
+      if (coded || !NullBits.get(nulls, i)) {
+        lowest = lowest < 0 || pool.compare(i, pool, lowest) < 0 ? i : lowest;
+        highest = highest < 0 || pool.compare(i, pool, highest) > 0 ? i : highest;
+      }
+    }
+    return new StringSegment(type, size, pool, codes, nulls, lowest, highest);
+  }
+
+  /** The strings of all rows, stored contiguously. */
+  private static StringPool exact(Vector from) {
+    ColumnBuilder copy = new ColumnBuilder(from.type(), MemoryTracker.unlimited());
+    copy.append(from);
+    return copy.view().pool();
+  }
+
+  @Override
+  public Vector read(int from, int n, Scratch scratch) {
+    int[] entries = scratch.ints();
+    if (codes.size() == 0) {
+      for (int i = 0; i < n; i++) {
+        entries[i] = from + i;
+      }
+    } else {
+      long[] wide = scratch.longs();
+      codes.read(from, n, wide);
+      for (int i = 0; i < n; i++) {
+        entries[i] = (int) wide[i];
+      }
+    }
+    return Vector.ofStrings(type, n, pool, entries, NullBits.read(nulls, from, n, scratch));
+  }
+
+  private boolean isNull(int row) {
+    return NullBits.get(nulls, row);
+  }
+
+  @Override
+  public @Nullable Object get(int row) {
+    return isNull(row) ? null : pool.get(entry(row));
+  }
+
+  private int entry(int row) {
+    return codes.size() == 0 ? row : (int) codes.get(row);
+  }
+
+  @Override
+  public void copy(int row, ColumnBuilder to) {
+    if (isNull(row)) {
+      to.appendNull();
+    } else {
+      int entry = entry(row);
+      to.append(pool.bytes(), pool.start(entry), pool.length(entry));
+    }
+  }
+
+  @Override
+  public boolean hasNulls() {
+    return NullBits.count(nulls) > 0;
+  }
+
+  @Override
+  public boolean mayMatch(Comparison comparison, Object value) {
+    StringPool wanted = StringPool.of((byte[]) value);
+    return low >= 0
+        && comparison.mayHold(pool.compare(low, wanted, 0), pool.compare(high, wanted, 0));
+  }
+
+  @Override
+  public long memoryBytes() {
+    return pool.memoryBytes() + codes.memoryBytes() + 8L * nulls.length;
+  }
+}

@@ -1,0 +1,50 @@
+package io.hydrion.module.table.expression;
+
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import java.util.List;
+
+/** OR. Each term sees only the rows that no term before has made true. */
+final class Disjunction extends Evaluator {
+  private final List<Evaluator> terms;
+
+  Disjunction(List<Evaluator> terms) {
+    super(Type.BOOL);
+    this.terms = terms;
+  }
+
+  @Override
+  public Vector evaluate(Batch batch) {
+    return Conjunction.decide(terms, 1, batch);
+  }
+
+  @Override
+  public int select(Batch batch, int[] to) {
+    Scratch scratch = batch.scratch();
+    int n = batch.size();
+    boolean[] found = scratch.flags();
+    int[] open = scratch.ints();
+    int[] hits = scratch.ints();
+    for (int i = 0; i < n; i++) {
+      found[i] = false;
+      open[i] = i;
+    }
+    int left = n;
+    for (Evaluator term : terms) {
+      if (left > 0) {
+        int hit = term.select(batch.select(open, left), hits);
+        for (int i = 0; i < hit; i++) {
+          found[open[hits[i]]] = true;
+        }
+        left = EvaluatorCompiler.remove(open, left, hits, hit);
+      }
+    }
+    int total = 0;
+    for (int i = 0; i < n; i++) {
+      to[total] = i;
+      total += found[i] ? 1 : 0;
+    }
+    return total;
+  }
+}

@@ -1,0 +1,535 @@
+package io.hydrion.module.table.expression;
+
+import io.hydrion.module.table.data.Casts;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Type.Kind;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.expression.Expression.And;
+import io.hydrion.module.table.expression.Expression.Branch;
+import io.hydrion.module.table.expression.Expression.Call;
+import io.hydrion.module.table.expression.Expression.Case;
+import io.hydrion.module.table.expression.Expression.Cast;
+import io.hydrion.module.table.expression.Expression.Compare;
+import io.hydrion.module.table.expression.Expression.In;
+import io.hydrion.module.table.expression.Expression.IsNull;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expression.Not;
+import io.hydrion.module.table.expression.Expression.Or;
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Builds expressions: infers their types, adds implicit casts, and rejects ill-typed ones. */
+public final class Expressions {
+  public static final Literal TRUE = new Literal(Type.BOOL, 1L);
+  public static final Literal FALSE = new Literal(Type.BOOL, 0L);
+
+  /** Decimals are computed at maximum precision. */
+  private static final int DIGITS = Type.MAX_PRECISION;
+
+  /** The largest expression that may be used twice in another. */
+  private static final int REPEATED_MAX = 2000;
+
+  /** GREATEST and LEAST compare each pair of their arguments. */
+  private static final int COMPARED_MAX = 16;
+
+  private Expressions() {}
+
+  public static Literal literal(long value) {
+    return new Literal(Type.I64, value);
+  }
+
+  public static Literal literal(double value) {
+    return new Literal(Type.F64, value);
+  }
+
+  public static Literal literal(String value) {
+    return new Literal(Type.TEXT, Bytes.utf8(value));
+  }
+
+  public static Literal literal(BigDecimal value) {
+    if (value.scale() < 0 || value.scale() > DIGITS || value.precision() > DIGITS) {
+      return literal(value.doubleValue());
+    }
+    long unscaled = value.unscaledValue().longValueExact();
+    return new Literal(Type.decimal(DIGITS, value.scale()), unscaled);
+  }
+
+  /** A constant of any type from its text, or NULL. */
+  public static Literal literal(Type type, @Nullable String text) {
+    ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
+    if (text == null) {
+      value.appendNull();
+    } else {
+      byte[] bytes = Bytes.utf8(text);
+      ValueText.append(value, bytes, 0, bytes.length);
+    }
+    return new Literal(type, value.view().get(0));
+  }
+
+  public static Expression compare(Comparison comparison, Expression left, Expression right) {
+    Type type = common(left, right);
+    return new Compare(comparison, cast(left, type), cast(right, type));
+  }
+
+  public static Expression equal(Expression left, Expression right) {
+    return compare(Comparison.EQUAL, left, right);
+  }
+
+  public static Expression between(Expression value, Expression low, Expression high) {
+    return and(
+        compare(Comparison.GREATER_OR_EQUAL, repeated(value), low),
+        compare(Comparison.LESS_OR_EQUAL, value, high));
+  }
+
+  public static Expression in(Expression value, List<Literal> list) {
+    Type type = value.type();
+    for (Literal one : list) {
+      type = one.value() == null ? type : common(type, false, one.type(), true);
+    }
+    List<Literal> converted = new ArrayList<>();
+    for (Literal one : list) {
+      converted.add((Literal) cast(one, type));
+    }
+    return new In(cast(value, type), List.copyOf(converted));
+  }
+
+  public static Expression and(Expression... terms) {
+    return and(Arrays.asList(terms));
+  }
+
+  /** True when there are no terms. */
+  public static Expression and(List<Expression> terms) {
+    List<Expression> flat = new ArrayList<>();
+    for (Expression term : terms) {
+      if (term instanceof And inner) {
+        flat.addAll(inner.terms());
+      } else if (!term.equals(TRUE)) {
+        flat.add(condition(term));
+      }
+    }
+    return flat.isEmpty() ? TRUE : flat.size() == 1 ? flat.getFirst() : new And(List.copyOf(flat));
+  }
+
+  public static Expression or(Expression... terms) {
+    List<Expression> checked = new ArrayList<>();
+    for (Expression term : terms) {
+      checked.add(condition(term));
+    }
+    return checked.size() == 1 ? checked.getFirst() : new Or(List.copyOf(checked));
+  }
+
+  public static Expression not(Expression term) {
+    if (term instanceof Not inner) {
+      return inner.term();
+    }
+    // NaN has its place in the order, so this holds for floating-point numbers too.
+    return term instanceof Compare c
+        ? new Compare(c.comparison().negated(), c.left(), c.right())
+        : new Not(condition(term));
+  }
+
+  public static Expression isNull(Expression value) {
+    return new IsNull(value);
+  }
+
+  /** Returns the term if it is a condition, and rejects anything else. */
+  public static Expression condition(Expression term) {
+    if (term.type().kind() != Kind.BOOL) {
+      throw TableException.invalid("a condition must be BOOL, not %s", term.type());
+    }
+    return term;
+  }
+
+  public static Expression choose(List<Branch> branches, @Nullable Expression otherwise) {
+    List<Expression> values = new ArrayList<>(branches.stream().map(Branch::value).toList());
+    if (otherwise != null) {
+      values.add(otherwise);
+    }
+    Expression first = values.getFirst();
+    for (Expression value : values) {
+      // A value of another kind, in any position, determines the type of text constants.
+      first = isNullLiteral(first) || first instanceof Literal ? value : first;
+    }
+    Type type = first.type();
+    for (Expression value : values) {
+      if (!isNullLiteral(value)) {
+        type = common(type, false, value.type(), value instanceof Literal);
+      }
+    }
+    List<Branch> converted = new ArrayList<>();
+    for (Branch branch : branches) {
+      converted.add(new Branch(condition(branch.condition()), cast(branch.value(), type)));
+    }
+    Expression last = otherwise == null ? new Literal(type, null) : cast(otherwise, type);
+    return new Case(List.copyOf(converted), last);
+  }
+
+  public static Expression coalesce(List<Expression> values) {
+    if (values.isEmpty()) {
+      throw TableException.invalid("COALESCE needs an argument");
+    }
+    List<Branch> branches = new ArrayList<>();
+    for (Expression value : values.subList(0, values.size() - 1)) {
+      branches.add(new Branch(not(isNull(value)), repeated(value)));
+    }
+    return branches.isEmpty() ? values.getFirst() : choose(branches, values.getLast());
+  }
+
+  /** The largest of the values that are not NULL. */
+  public static Expression greatest(List<Expression> values) {
+    return extreme(Comparison.GREATER_OR_EQUAL, values);
+  }
+
+  /** The smallest of the values that are not NULL. */
+  public static Expression least(List<Expression> values) {
+    return extreme(Comparison.LESS_OR_EQUAL, values);
+  }
+
+  /** The first value that wins against all later ones. As a CASE, it runs on both engines. */
+  private static Expression extreme(Comparison wins, List<Expression> values) {
+    if (values.isEmpty() || values.size() > COMPARED_MAX) {
+      throw TableException.invalid("GREATEST and LEAST take 1 to %d arguments", COMPARED_MAX);
+    }
+    List<Branch> branches = new ArrayList<>();
+    for (int i = 0; i < values.size() - 1; i++) {
+      List<Expression> terms = new ArrayList<>();
+      for (Expression later : values.subList(i + 1, values.size())) {
+        terms.add(or(isNull(later), compare(wins, values.get(i), later)));
+      }
+      branches.add(new Branch(and(terms), values.get(i)));
+    }
+    return branches.isEmpty() ? values.getFirst() : repeated(choose(branches, values.getLast()));
+  }
+
+  /** The operator {@code ||}: unlike CONCAT, it is NULL if any part is. */
+  public static Expression concat(List<Expression> a) {
+    List<Branch> unknown = new ArrayList<>();
+    List<Expression> texts = new ArrayList<>();
+    for (Expression part : a) {
+      Expression text = cast(part, Type.TEXT);
+      texts.add(repeated(text));
+      unknown.add(new Branch(isNull(text), new Literal(Type.TEXT, null)));
+    }
+    return choose(unknown, call(Function.CONCAT, texts));
+  }
+
+  /** Checks an operand that is used twice: nesting would double the size at each level. */
+  public static Expression repeated(Expression operand) {
+    if (Rewriter.size(operand) > REPEATED_MAX) {
+      throw TableException.invalid("the expression is too complex");
+    }
+    return operand;
+  }
+
+  /** Constants are converted at once. */
+  public static Expression cast(Expression value, Type type) {
+    if (value.type().equals(type)) {
+      return value;
+    }
+    if (!Casts.exists(value.type(), type)) {
+      throw TableException.invalid("%s can't be converted to %s", value.type(), type);
+    }
+    if (value instanceof Literal constant) {
+      ColumnBuilder one = new ColumnBuilder(value.type(), MemoryTracker.unlimited());
+      one.appendValue(constant.value());
+      return new Literal(
+          type, Casts.cast(one.view(), type, Casts.OnError.FAIL, new Scratch()).get(0));
+    }
+    return new Cast(value, type);
+  }
+
+  /** A cast that is NULL for the values that the type can't hold. */
+  public static Expression tryCast(Expression value, Type type) {
+    return Casts.exists(value.type(), type)
+        ? call(Function.TRY_CAST, type, List.of(value))
+        : cast(value, type);
+  }
+
+  private static Type common(Expression left, Expression right) {
+    if (isNullLiteral(left) || isNullLiteral(right)) {
+      return isNullLiteral(left) ? right.type() : left.type();
+    }
+    return common(left.type(), left instanceof Literal, right.type(), right instanceof Literal);
+  }
+
+  /** The type that holds values of both. A text constant takes the type of the other side. */
+  private static Type common(Type a, boolean isConstantA, Type b, boolean isConstantB) {
+    if (a.equals(b)) {
+      return a;
+    }
+    if (a.isNumber() && b.isNumber()) {
+      return commonNumber(a, b);
+    }
+    if (isConstantB && b.kind() == Kind.TEXT) {
+      return a;
+    }
+    if (isConstantA && a.kind() == Kind.TEXT) {
+      return b;
+    }
+    if (isTime(a) && isTime(b)) {
+      return Type.TIMESTAMP;
+    }
+    if (a.storage() == Type.Storage.BYTES && b.storage() == Type.Storage.BYTES) {
+      return Type.BYTES;
+    }
+    throw TableException.invalid("%s and %s have no common type: CAST one of them", a, b);
+  }
+
+  private static boolean isNullLiteral(Expression e) {
+    return e instanceof Literal literal && literal.value() == null;
+  }
+
+  private static Type commonNumber(Type a, Type b) {
+    if (a.isFloat() || b.isFloat()) {
+      return Type.F64;
+    }
+    return a.isInteger() && b.isInteger()
+        ? Type.I64
+        : Type.decimal(DIGITS, Math.max(a.scale(), b.scale()));
+  }
+
+  private static boolean isTime(Type type) {
+    return type.kind() == Kind.DATE || type.kind() == Kind.TIMESTAMP;
+  }
+
+  public static Expression call(Function function, Expression... arguments) {
+    return call(function, Arrays.asList(arguments));
+  }
+
+  public static Expression call(Function function, List<Expression> arguments) {
+    List<Expression> a = arguments;
+    return switch (function) {
+      case ADD, SUBTRACT, MODULO -> sum(function, checked(function, a, 2));
+      case MULTIPLY -> product(checked(function, a, 2));
+      case DIVIDE, POWER -> call(function, Type.F64, casted(checked(function, a, 2), Type.F64));
+      case QUOTIENT -> {
+        boolean whole = checked(function, a, 2).stream().allMatch(e -> e.type().isInteger());
+        yield call(function, Type.I64, whole ? a : refuse(function, a));
+      }
+      case NEGATE, ABS -> {
+        Type type = number(function, checked(function, a, 1).getFirst());
+        yield call(function, widened(type), a);
+      }
+      case SIGN, FLOOR, CEIL -> {
+        Type type = widened(number(function, checked(function, a, 1).getFirst()));
+        yield call(function, type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, 0) : type, a);
+      }
+      case ROUND -> round(a.size() == 1 ? List.of(a.getFirst(), literal(0)) : a);
+      case SQRT, EXP, LN, LOG10 ->
+          call(function, Type.F64, casted(checked(function, a, 1), Type.F64));
+      case TRIM, LTRIM, RTRIM ->
+          call(
+              function,
+              Type.TEXT,
+              texts(function, a.size() == 1 ? List.of(a.getFirst(), literal(" ")) : a, 2));
+      case LOWER, UPPER -> call(function, Type.TEXT, texts(function, a, 1));
+      case LENGTH ->
+          checked(function, a, 1).getFirst().type().storage() == Type.Storage.BYTES
+              ? call(function, Type.I64, a)
+              : call(function, Type.I64, refuse(function, a));
+      case SUBSTRING -> {
+        List<Expression> full =
+            a.size() == 2 ? List.of(a.get(0), a.get(1), literal(Integer.MAX_VALUE)) : a;
+        Expression text = texts(function, checked(function, full, 3).subList(0, 1), 1).getFirst();
+        yield call(
+            function,
+            Type.TEXT,
+            List.of(text, cast(full.get(1), Type.I64), cast(full.get(2), Type.I64)));
+      }
+      case LEFT, RIGHT -> {
+        boolean fits = checked(function, a, 2).getFirst().type().equals(Type.TEXT);
+        yield call(
+            function,
+            Type.TEXT,
+            fits ? List.of(a.get(0), cast(a.get(1), Type.I64)) : refuse(function, a));
+      }
+      case CONCAT -> call(function, Type.TEXT, casted(a, Type.TEXT));
+      case REPLACE -> call(function, Type.TEXT, texts(function, a, 3));
+      case LIKE_ESCAPE -> call(function, Type.TEXT, typed(function, a, Type.TEXT, Type.TEXT));
+      case SPLIT_PART ->
+          call(function, Type.TEXT, typed(function, a, Type.TEXT, Type.TEXT, Type.I64));
+      case REGEXP_MATCHES, REGEXP_FULL_MATCH ->
+          regex(function, Type.BOOL, a, Type.TEXT, Type.TEXT, Type.TEXT);
+      case REGEXP_EXTRACT ->
+          regex(
+              function,
+              Type.TEXT,
+              a.size() == 2 ? List.of(a.get(0), a.get(1), literal(0)) : a,
+              Type.TEXT,
+              Type.TEXT,
+              Type.I64,
+              Type.TEXT);
+      case REGEXP_REPLACE ->
+          regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
+      case TRY_CAST -> throw TableException.invalid("TRY_CAST is a function of SQL");
+      case STRPOS -> call(function, Type.I64, texts(function, a, 2));
+      case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->
+          call(function, Type.BOOL, texts(function, a, 2));
+      case WHOLE_MONTHS ->
+          call(function, Type.I64, casted(checked(function, a, 2), Type.TIMESTAMP));
+      case YEAR,
+          QUARTER,
+          MONTH,
+          DAY,
+          DAY_OF_YEAR,
+          WEEK,
+          ISO_YEAR,
+          DAY_OF_WEEK,
+          HOUR,
+          MINUTE,
+          SECOND,
+          MICROSECOND ->
+          call(
+              function,
+              Type.I64,
+              isTime(checked(function, a, 1).getFirst().type()) ? a : refuse(function, a));
+      case DATE_TRUNC -> truncation(checked(function, a, 2));
+      case ADD_DAYS, ADD_MONTHS, ADD_MICROSECONDS -> {
+        boolean right =
+            isTime(checked(function, a, 2).getFirst().type()) && a.get(1).type().isInteger();
+        Type type = function == Function.ADD_MICROSECONDS ? Type.TIMESTAMP : a.getFirst().type();
+        yield call(
+            function, type, right ? List.of(cast(a.get(0), type), a.get(1)) : refuse(function, a));
+      }
+    };
+  }
+
+  private static Call call(Function function, Type type, List<Expression> arguments) {
+    return new Call(function, List.copyOf(arguments), type);
+  }
+
+  /** The last argument, which has the options, may be left out. */
+  private static Call regex(Function function, Type type, List<Expression> a, Type... types) {
+    List<Expression> all = new ArrayList<>(a);
+    if (all.size() == types.length - 1) {
+      all.add(literal(""));
+    }
+    return call(function, type, typed(function, all, types));
+  }
+
+  /** Arguments that have the given types, or narrower ones. */
+  private static List<Expression> typed(Function function, List<Expression> a, Type... types) {
+    List<Expression> all = new ArrayList<>();
+    for (Expression e : checked(function, a, types.length)) {
+      Type type = types[all.size()];
+      if (!isNullLiteral(e) && !Casts.isLossless(e.type(), type)) {
+        refuse(function, a);
+      }
+      all.add(cast(e, type));
+    }
+    return all;
+  }
+
+  /** Sums, differences and remainders: both sides of one type, with dates as days. */
+  private static Expression sum(Function function, List<Expression> a) {
+    Type left = a.get(0).type();
+    Type right = a.get(1).type();
+    if (left.kind() == Kind.DATE && right.isInteger() && function != Function.MODULO) {
+      Expression days = a.get(1);
+      return call(
+          Function.ADD_DAYS,
+          a.get(0),
+          function == Function.ADD ? days : call(Function.NEGATE, days));
+    }
+    if (isTime(left) && left.equals(right) && function == Function.SUBTRACT) {
+      return call(function, Type.I64, a);
+    }
+    number(function, a.get(0));
+    number(function, a.get(1));
+    Type type = commonNumber(left, right);
+    return call(function, type, casted(a, type));
+  }
+
+  private static Expression product(List<Expression> a) {
+    Type left = number(Function.MULTIPLY, a.get(0));
+    Type right = number(Function.MULTIPLY, a.get(1));
+    if (left.isFloat() || right.isFloat()) {
+      return call(Function.MULTIPLY, Type.F64, casted(a, Type.F64));
+    }
+    if (left.isInteger() && right.isInteger()) {
+      return call(Function.MULTIPLY, Type.I64, a);
+    }
+    int scale = left.scale() + right.scale();
+    if (scale > DIGITS) {
+      throw TableException.invalid(
+          "%s times %s has more than %d digits after the point: CAST one of them",
+          left, right, DIGITS);
+    }
+    return call(Function.MULTIPLY, Type.decimal(DIGITS, scale), a);
+  }
+
+  private static Expression truncation(List<Expression> a) {
+    Literal unit = literal(TimeTruncation.unit(a.getFirst()).name());
+    return call(
+        Function.DATE_TRUNC, Type.TIMESTAMP, List.of(unit, cast(a.getLast(), Type.TIMESTAMP)));
+  }
+
+  private static Expression round(List<Expression> a) {
+    Type type = widened(number(Function.ROUND, checked(Function.ROUND, a, 2).getFirst()));
+    if (!(a.get(1) instanceof Literal digits)
+        || !digits.type().isInteger()
+        || !(digits.value() instanceof Long n)
+        || n < type.scale() - DIGITS
+        || n > DIGITS) {
+      throw TableException.invalid(
+          "ROUND needs a constant number of digits, %d to %d", type.scale() - DIGITS, DIGITS);
+    }
+    return call(
+        Function.ROUND,
+        type.kind() == Kind.DECIMAL ? Type.decimal(DIGITS, Math.clamp(n, 0, type.scale())) : type,
+        a);
+  }
+
+  private static Type widened(Type type) {
+    return type.isInteger()
+        ? Type.I64
+        : type.isFloat() ? Type.F64 : Type.decimal(DIGITS, type.scale());
+  }
+
+  private static Type number(Function function, Expression argument) {
+    if (!argument.type().isNumber()) {
+      refuse(function, List.of(argument));
+    }
+    return argument.type();
+  }
+
+  private static List<Expression> checked(Function function, List<Expression> a, int n) {
+    if (a.size() != n) {
+      throw TableException.invalid("%s takes %d arguments, not %d", function, n, a.size());
+    }
+    return a;
+  }
+
+  private static List<Expression> refuse(Function function, List<Expression> a) {
+    throw TableException.invalid(
+        "%s can't be computed of %s", function, a.stream().map(Expression::type).toList());
+  }
+
+  private static List<Expression> casted(List<Expression> a, Type type) {
+    return a.stream().map(e -> cast(e, type)).toList();
+  }
+
+  private static List<Expression> texts(Function function, List<Expression> a, int n) {
+    for (Expression e : checked(function, a, n)) {
+      if (e.type().storage() != Type.Storage.BYTES) {
+        refuse(function, a);
+      }
+    }
+    return a;
+  }
+
+  /** Ten to the power of a type's scale, which is the unscaled value of 1. */
+  static long one(Type type) {
+    return Decimals.power(type.scale());
+  }
+}

@@ -1,0 +1,93 @@
+package io.hydrion.module.table.expression;
+
+import io.hydrion.module.table.data.Decimals;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.List;
+
+/** The functions of one number, and POWER. */
+final class MathCall extends Evaluator {
+  private final Function function;
+  private final List<Evaluator> arguments;
+
+  MathCall(Function function, Type type, List<Evaluator> arguments) {
+    super(type);
+    this.function = function;
+    this.arguments = arguments;
+  }
+
+  @Override
+  public Vector evaluate(Batch batch) {
+    Vector a = arguments.getFirst().evaluate(batch);
+    Vector b = arguments.size() == 1 ? a : arguments.getLast().evaluate(batch);
+    boolean[] nulls = eitherNull(a, b, batch.scratch());
+    int n = batch.size();
+    if (a.type().isFloat()) {
+      double[] to = batch.scratch().doubles();
+      for (int i = 0; i < n; i++) {
+        to[i] = compute(a.doubles()[i], b, i);
+      }
+      return Vector.ofDoubles(type(), n, to, nulls);
+    }
+    long[] to = batch.scratch().longs();
+    long unit = Expressions.one(a.type()) / Expressions.one(type());
+    for (int i = 0; i < n; i++) {
+      to[i] = nulls != null && nulls[i] ? 0 : compute(a.longs()[i], unit, b.longs()[i]);
+    }
+    return Vector.ofLongs(type(), n, to, nulls);
+  }
+
+  private double compute(double value, Vector second, int row) {
+    return switch (function) {
+      case NEGATE -> -value;
+      case ABS -> Math.abs(value);
+      case SIGN -> value > 0 ? 1 : value < 0 ? -1 : 0;
+      case FLOOR -> Math.floor(value);
+      case CEIL -> Math.ceil(value);
+      case ROUND -> round(value, (int) second.longs()[row]);
+      case SQRT -> Math.sqrt(value);
+      case EXP -> Math.exp(value);
+      case LN -> Math.log(value);
+      case LOG10 -> Math.log10(value);
+      default -> Math.pow(value, second.doubles()[row]);
+    };
+  }
+
+  private static double round(double value, int digits) {
+    // Beyond 2^52 there are no digits after the point.
+    return !Double.isFinite(value) || (digits >= 0 && Math.abs(value) >= 0x1p52)
+        ? value
+        : BigDecimal.valueOf(value).setScale(digits, RoundingMode.HALF_UP).doubleValue();
+  }
+
+  /** Integers and decimals; {@code unit} is the place value of the last digit kept. */
+  private long compute(long value, long unit, long digits) {
+    return switch (function) {
+      case NEGATE, ABS -> {
+        if (value == Long.MIN_VALUE) {
+          throw TableException.value("%s of %d is out of range for I64", function, value);
+        }
+        yield function == Function.NEGATE ? -value : Math.abs(value);
+      }
+      case SIGN -> Long.signum(value);
+      case FLOOR -> Math.floorDiv(value, unit);
+      case CEIL -> -Math.floorDiv(-value, unit);
+      default ->
+          digits < 0
+              ? roundToMultiple(value, unit, Decimals.power((int) -digits))
+              : Decimals.divide(value, unit);
+    };
+  }
+
+  private long roundToMultiple(long value, long unit, long step) {
+    long steps = Decimals.divide(value, unit * step);
+    long largest = type().isInteger() ? Long.MAX_VALUE : Decimals.power(type().precision()) - 1;
+    if (Math.abs(steps) > largest / step) {
+      throw TableException.value("ROUND of %d is out of range for %s", value / unit, type());
+    }
+    return steps * step;
+  }
+}

@@ -1,0 +1,244 @@
+package io.hydrion.module.table.expression;
+
+import com.google.re2j.Matcher;
+import com.google.re2j.Pattern;
+import com.google.re2j.PatternSyntaxException;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The functions of regular expressions: RE2/J, with the bounds that it lacks (decision 151). */
+final class RegexCall extends Evaluator {
+  /** The most characters of a pattern, with its counted repetitions written out. */
+  private static final int SIZE_MAX = 2000;
+
+  /** What a compiled pattern may need for each character: {@code \pL} lists 600 ranges. */
+  private static final int BYTES_PER_CHARACTER = 4096;
+
+  /** Compiling a character takes about as long as this many steps of a match. */
+  private static final int COMPILE_STEPS = 1000;
+
+  private static final Pattern COUNT = Pattern.compile("(\\)|\\\\E)?\\{(?:\\d+,)?(\\d{1,4}),?\\}");
+  private static final Pattern IGNORES_CASE = Pattern.compile("\\(\\?[a-zA-Z]*i");
+
+  /** RE2/J never ends folding the case of U+1C80 to U+1C88, also within a range. */
+  private static final Pattern MAY_NOT_FOLD =
+      Pattern.compile("\\\\x\\{|[\\x{1c80}-\\x{1c88}]|-(\\\\[EQ]?)*[^\\x00-\\x{1c7f}]");
+
+  private record Compiled(String text, String options, Pattern pattern, int size) {}
+
+  private final Function function;
+  private final List<Evaluator> arguments;
+  private @Nullable Compiled last;
+
+  RegexCall(Function function, Type type, List<Evaluator> arguments) {
+    super(type);
+    this.function = function;
+    this.arguments = arguments;
+  }
+
+  @Override
+  public Vector evaluate(Batch batch) {
+    Vector[] values = evaluateAll(arguments, batch);
+    Scratch scratch = batch.scratch();
+    ColumnBuilder to = new ColumnBuilder(type(), scratch.texts());
+    long counted = 0;
+    for (int row = 0; row < batch.size(); row++) {
+      if (isAnyNull(values, row)) {
+        to.appendNull();
+        continue;
+      }
+      long characters = 0;
+      for (Vector value : values) {
+        characters += length(value, row);
+      }
+      long pattern = Math.min(SIZE_MAX, length(values[1], row));
+      long needed = Character.BYTES * characters + pattern * BYTES_PER_CHARACTER;
+      if (needed > counted) {
+        scratch.texts().take(needed - counted);
+        counted = needed;
+      }
+      compute(values, row, scratch, to);
+    }
+    return to.view();
+  }
+
+  private void compute(Vector[] values, int row, Scratch scratch, ColumnBuilder to) {
+    String text = string(values[0], row);
+    String options = string(values[values.length - 1], row);
+    Compiled regex = compile(string(values[1], row), options, scratch);
+    Matcher matcher = regex.pattern.matcher(new MeteredText(text, regex.size, scratch));
+    scratch.spend(regex.size);
+    if (function == Function.REGEXP_EXTRACT) {
+      int group = group(matcher, values[2].longs()[row]);
+      int start = to.view().pool().start(to.size());
+      to.appendValue(Bytes.EMPTY);
+      if (matcher.find()) {
+        write(text, matcher.start(group), matcher.end(group), start, to);
+      }
+    } else if (function == Function.REGEXP_REPLACE) {
+      replace(text, matcher, string(values[2], row), options.contains("g"), scratch, to);
+    } else {
+      boolean isMatch = function == Function.REGEXP_MATCHES ? matcher.find() : matcher.matches();
+      to.append(isMatch ? 1L : 0L);
+    }
+  }
+
+  private static String string(Vector values, int row) {
+    int entry = values.entry(row);
+    return new String(
+        values.pool().bytes(),
+        values.pool().start(entry),
+        values.pool().length(entry),
+        StandardCharsets.UTF_8);
+  }
+
+  private Compiled compile(String text, String options, Scratch scratch) {
+    if (last != null && last.text.equals(text) && last.options.equals(options)) {
+      return last;
+    }
+    int size = size(text);
+    int flags = 0;
+    for (int i = 0; i < options.length(); i++) {
+      char option = options.charAt(i);
+      if (option == 'i' || option == 's') {
+        flags |= option == 'i' ? Pattern.CASE_INSENSITIVE : Pattern.DOTALL;
+      } else if (option != 'g' || function != Function.REGEXP_REPLACE) {
+        throw TableException.invalid("%s has no option '%s'", function, option);
+      }
+    }
+    if ((options.contains("i") || IGNORES_CASE.matcher(text).find())
+        && MAY_NOT_FOLD.matcher(text).find()) {
+      throw TableException.invalid(
+          "a regular expression that ignores case can't have \\x{...}, or a range beyond U+1C7F");
+    }
+    scratch.spend((long) COMPILE_STEPS * size);
+    try {
+      last = new Compiled(text, options, Pattern.compile(text, flags), size);
+    } catch (PatternSyntaxException e) {
+      throw TableException.invalid("invalid regular expression: %s", e.getDescription());
+    }
+    return last;
+  }
+
+  /** An upper bound: a repeated group is taken to be everything before it. */
+  private static int size(String pattern) {
+    long size = 1;
+    int at = 0;
+    Matcher count = COUNT.matcher(pattern);
+    while (pattern.length() <= SIZE_MAX && size <= SIZE_MAX && count.find()) {
+      int times = Math.max(1, Integer.parseInt(count.group(2)));
+      size += count.start() - at;
+      size = count.group(1) == null ? size + times : (size + 1) * times;
+      at = count.end();
+    }
+    size += pattern.length() - at;
+    if (size > SIZE_MAX) {
+      throw TableException.invalid("the regular expression is too large");
+    }
+    return (int) size;
+  }
+
+  private static int group(Matcher matcher, long group) {
+    if (group < 0 || group > matcher.groupCount()) {
+      throw TableException.invalid("the regular expression has no group %d", group);
+    }
+    return (int) group;
+  }
+
+  private static void replace(
+      String text,
+      Matcher matcher,
+      String by,
+      boolean isGlobal,
+      Scratch scratch,
+      ColumnBuilder to) {
+    int start = to.view().pool().start(to.size());
+    to.appendValue(Bytes.EMPTY);
+    int copied = 0;
+    int previousEnd = -1;
+    int from = 0;
+    while (from <= text.length() && matcher.find(from)) {
+      from = matcher.end();
+      if (matcher.start() == from) {
+        from += from < text.length() ? Character.charCount(text.codePointAt(from)) : 1;
+      }
+      // An empty match directly after another does not count.
+      if (matcher.end() > previousEnd) {
+        write(text, copied, matcher.start(), start, to);
+        scratch.spend(by.length());
+        expand(by, text, matcher, start, to);
+        copied = matcher.end();
+        previousEnd = copied;
+      }
+      if (!isGlobal) {
+        break;
+      }
+    }
+    write(text, copied, text.length(), start, to);
+  }
+
+  /**
+   * Adds a range of a text to the last string of a column, which begins at {@code start} in its
+   * pool.
+   */
+  private static void write(String text, int from, int end, int start, ColumnBuilder to) {
+    for (int at = from, next; at < end; at = next) {
+      next = at + Math.min(end - at, TextCall.PIECE_LENGTH);
+      next += next < end && Character.isLowSurrogate(text.charAt(next)) ? 1 : 0;
+      byte[] bytes = Bytes.utf8(text.substring(at, next));
+      TextCall.check((long) to.view().pool().start(to.size()) - start + bytes.length);
+      to.extendLast(bytes, 0, bytes.length);
+    }
+  }
+
+  /** Writes a replacement, in which a backslash precedes the number of a group or a backslash. */
+  private static void expand(String by, String text, Matcher matcher, int start, ColumnBuilder to) {
+    int from = 0;
+    for (int at = by.indexOf('\\'); at >= 0; at = by.indexOf('\\', from)) {
+      char next = at + 1 < by.length() ? by.charAt(at + 1) : ' ';
+      if (next != '\\' && (next < '0' || next > '9')) {
+        throw TableException.invalid(
+            "in a replacement, a digit or a backslash follows a backslash");
+      }
+      write(by, from, next == '\\' ? at + 1 : at, start, to);
+      if (next != '\\') {
+        int group = group(matcher, next - '0');
+        write(text, matcher.start(group), matcher.end(group), start, to);
+      }
+      from = at + 2;
+    }
+    write(by, from, by.length(), start, to);
+  }
+
+  /** A text that counts the work of reading it, so that a match can be cancelled. */
+  private record MeteredText(String text, int stepsPerCharacter, Scratch scratch)
+      implements CharSequence {
+    @Override
+    public int length() {
+      return text.length();
+    }
+
+    @Override
+    public char charAt(int index) {
+      scratch.spend(stepsPerCharacter);
+      return text.charAt(index);
+    }
+
+    @Override
+    public CharSequence subSequence(int start, int end) {
+      return text.subSequence(start, end);
+    }
+
+    @Override
+    public String toString() {
+      return text;
+    }
+  }
+}

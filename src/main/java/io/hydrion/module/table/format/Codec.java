@@ -1,0 +1,306 @@
+package io.hydrion.module.table.format;
+
+import com.aayushatharva.brotli4j.Brotli4jLoader;
+import com.aayushatharva.brotli4j.decoder.BrotliInputStream;
+import com.aayushatharva.brotli4j.encoder.BrotliOutputStream;
+import com.aayushatharva.brotli4j.encoder.Encoder;
+import com.github.luben.zstd.ZstdInputStream;
+import com.github.luben.zstd.ZstdOutputStream;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.encoding.ByteReader;
+import io.hydrion.module.table.encoding.ByteWriter;
+import io.hydrion.module.table.encoding.Longs;
+import io.hydrion.module.table.encoding.Packer;
+import io.hydrion.module.table.encoding.SegmentCodec;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import net.jpountz.lz4.LZ4FrameOutputStream;
+
+/**
+ * Compression codecs: three compressors in their native file formats, and the table encodings for
+ * little-endian 64-bit integers.
+ */
+public enum Codec {
+  LZ4 {
+    @Override
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      try (OutputStream out = Lz4Streams.encoder(to)) {
+        out.write(from);
+      }
+    }
+
+    @Override
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      Lz4Frames.decode(from, to);
+    }
+  },
+  ZSTD {
+    @Override
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      try (OutputStream out = ZstdStreams.encoder(to)) {
+        out.write(from);
+      }
+    }
+
+    @Override
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      to.copy(ZstdStreams.decoder(from));
+    }
+  },
+  BROTLI {
+    @Override
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      load();
+      try (OutputStream out = BrotliStreams.encoder(to)) {
+        out.write(from);
+      }
+    }
+
+    @Override
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      load();
+      to.copy(BrotliStreams.decoder(from));
+    }
+
+    private void load() {
+      if (!Brotli4jLoader.isAvailable()) {
+        throw TableException.invalid("there is no brotli for this kind of machine");
+      }
+    }
+  },
+  /** The smallest of the encodings of a table's integers. */
+  PACK {
+    @Override
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      writeLongs(longs(from), to, packer, false);
+    }
+
+    @Override
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      readLongs(from, to, packer, false);
+    }
+  },
+  /** The same, applied to the differences between consecutive numbers. */
+  DELTA {
+    @Override
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      writeLongs(longs(from), to, packer, true);
+    }
+
+    @Override
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      readLongs(from, to, packer, true);
+    }
+  };
+
+  /** Higher levels are at least ten times slower. */
+  private static final int BROTLI_QUALITY = 5;
+
+  private static final int BUFFER = 64 * 1024;
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - SlabAllocator.ARRAY_HEADER;
+
+  abstract void encode(byte[] from, OutputStream to, Packer packer) throws IOException;
+
+  abstract void decode(byte[] from, Output to, Packer packer) throws IOException;
+
+  /** Collects data up to a limit, whatever size a header announces, if the heap has room. */
+  static final class Output extends OutputStream {
+    private final long max;
+    private final MemoryTracker memory;
+    private final Runnable check;
+    private byte[] bytes = Bytes.EMPTY;
+    private int length;
+    private boolean hasOverflowed;
+
+    Output(long max, MemoryTracker memory, Runnable check) {
+      this.max = Math.min(max, LENGTH_MAX);
+      this.memory = memory;
+      this.check = check;
+    }
+
+    @Override
+    public void write(int b) {
+      write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] from, int start, int n) {
+      check.run();
+      if (length + (long) n > max) {
+        hasOverflowed = true;
+        throw new TableException(
+            TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
+      }
+      memory.take(2L * n); // two copies exist while the array grows
+      if (bytes.length - length < n) {
+        bytes = resized((int) Math.clamp(2L * bytes.length, length + n, max));
+      }
+      System.arraycopy(from, start, bytes, length, n);
+      length += n;
+    }
+
+    private byte[] resized(int to) {
+      byte[] array = Heap.tryBytes(to);
+      if (array == null) {
+        throw new TableException(
+            TableException.Reason.MEMORY, "'work-memory' has no room for the data");
+      }
+      System.arraycopy(bytes, 0, array, 0, length);
+      return array;
+    }
+
+    /** Whether more than the limit was offered. */
+    boolean hasOverflowed() {
+      return hasOverflowed;
+    }
+
+    byte[] toBytes() {
+      return length == bytes.length ? bytes : resized(length);
+    }
+
+    void copy(InputStream stream) throws IOException {
+      try (InputStream in = stream) {
+        byte[] buffer = new byte[BUFFER];
+        for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+          write(buffer, 0, n);
+        }
+      }
+    }
+  }
+
+  /** Whether this codec is for integers, and so uses a {@link Packer}. */
+  public boolean packs() {
+    return this == PACK || this == DELTA;
+  }
+
+  /** Compresses data; fails if the data is not valid input for this codec. */
+  public byte[] encode(byte[] data) {
+    return encode(data, Packer.CPU);
+  }
+
+  /** The same, with the packer to use for integers. */
+  public byte[] encode(byte[] data, Packer packer) {
+    Output to = new Output(LENGTH_MAX, MemoryTracker.unlimited(), () -> {});
+    try {
+      encode(data, to, packer);
+    } catch (IOException e) {
+      throw TableException.invalid("%s: %s", this, String.valueOf(e.getMessage()));
+    } catch (NoClassDefFoundError e) {
+      throw missing();
+    }
+    return to.toBytes();
+  }
+
+  /**
+   * Decompresses data.
+   *
+   * @param max the maximum decoded size in bytes
+   * @param check called periodically; may throw to abort
+   * @throws TableException for data that the codec did not produce
+   */
+  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check) {
+    return decode(data, max, memory, check, Packer.CPU);
+  }
+
+  /** The same, with the packer to use for integers. */
+  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check, Packer packer) {
+    Output to = new Output(max, memory, check);
+    try {
+      decode(data, to, packer);
+    } catch (IOException e) {
+      throw TableException.format("these are no data of %s, or they are damaged", this);
+    } catch (NoClassDefFoundError e) {
+      throw missing();
+    }
+    return to.toBytes();
+  }
+
+  // In classes of their own: the JVM would load all three libraries to verify the constants.
+
+  private static final class Lz4Streams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new LZ4FrameOutputStream(to);
+    }
+  }
+
+  private static final class ZstdStreams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new ZstdOutputStream(to);
+    }
+
+    static InputStream decoder(byte[] from) throws IOException {
+      return new ZstdInputStream(new ByteArrayInputStream(from));
+    }
+  }
+
+  private static final class BrotliStreams {
+    static OutputStream encoder(OutputStream to) throws IOException {
+      return new BrotliOutputStream(to, Encoder.Parameters.create(BROTLI_QUALITY));
+    }
+
+    static InputStream decoder(byte[] from) throws IOException {
+      return new BrotliInputStream(new ByteArrayInputStream(from));
+    }
+  }
+
+  /** An embedded server has only the libraries that its application has added. */
+  private TableException missing() {
+    return TableException.invalid("%s", OptionalDependency.valueOf(name()).neededBy(name()));
+  }
+
+  private static long[] longs(byte[] from) {
+    if (from.length % Long.BYTES != 0) {
+      throw TableException.invalid("the data must be 64-bit integers");
+    }
+    long[] values = new long[from.length / Long.BYTES];
+    ByteBuffer.wrap(from).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().get(values);
+    return values;
+  }
+
+  /** Writes the count, whether a start value follows, that value, and the encoded integers. */
+  private static void writeLongs(long[] values, OutputStream to, Packer packer, boolean isDelta)
+      throws IOException {
+    ByteWriter out = new ByteWriter(to);
+    out.write(values.length);
+    if (values.length > 0) {
+      // Making the first difference equal to the second keeps a large first value from widening
+      // all.
+      long start = isDelta && values.length > 1 ? values[0] - (values[1] - values[0]) : 0;
+      out.write(start == 0 ? 0 : 1);
+      if (start != 0) {
+        out.write(start);
+      }
+      SegmentCodec.write(packer.pack(values, isDelta, start), out);
+    }
+    out.flush();
+  }
+
+  private static void readLongs(byte[] from, Output to, Packer packer, boolean isDelta)
+      throws IOException {
+    ByteReader in = new ByteReader(new ByteArrayInputStream(from));
+    int size = in.readInt(0, (int) (Math.min(Integer.MAX_VALUE, to.max) / Long.BYTES));
+    if (size == 0) {
+      return;
+    }
+    long start = in.readInt(0, 1) == 0 ? 0 : in.readLong();
+    Longs packed = SegmentCodec.readLongs(size, in);
+    to.memory.take((long) Long.BYTES * size);
+    long[] values = packer.unpack(packed, isDelta, start);
+    byte[] bytes = new byte[Long.BYTES * Scratch.ROWS];
+    for (int at = 0; at < size; at += Scratch.ROWS) {
+      int n = Math.min(Scratch.ROWS, size - at);
+      ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().put(values, at, n);
+      to.write(bytes, 0, Long.BYTES * n);
+    }
+  }
+}

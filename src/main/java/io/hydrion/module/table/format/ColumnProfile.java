@@ -1,0 +1,202 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The types that hold all values of a CSV column so far without loss. */
+final class ColumnProfile {
+  /** What other programs write for NULL. In a column of text, these are texts. */
+  private static final List<byte[]> NULL_MARKERS =
+      Stream.of("NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", "\\N", "-", "?")
+          .map(Bytes::of)
+          .toList();
+
+  private static final Set<String> NOT_FINITE =
+      Set.of("nan", "inf", "+inf", "-inf", "infinity", "-infinity");
+
+  /** A double keeps every decimal number of so many digits. */
+  private static final int DOUBLE_DIGITS = 15;
+
+  private static final int LENGTH_MAX = 100;
+
+  private final boolean infersNulls;
+  private final boolean isPatternGiven;
+  private byte @Nullable [] nullMarker;
+  private boolean hasValue;
+  private boolean isUtf8 = true;
+  private boolean isBool = true;
+  private boolean isInteger = true;
+  private boolean isDouble = true;
+  private boolean isDecimal = true;
+  private int wholeDigits;
+  private int scale;
+  private boolean isDate = true;
+  private boolean hasTime;
+
+  /** Those that read all values; or, if none does, those that got furthest. */
+  private List<DatePattern> patterns;
+
+  ColumnProfile(boolean infersNulls, List<DatePattern> patterns, boolean isPatternGiven) {
+    this.infersNulls = infersNulls;
+    this.patterns = patterns;
+    this.isPatternGiven = isPatternGiven;
+  }
+
+  /** The marker for NULL that a value is, if any. */
+  static byte @Nullable [] nullMarker(CsvScanner.Value value) {
+    if (value.length() > 0 && value.length() <= 4 && !isDigit(value.bytes()[value.start()])) {
+      for (byte[] marker : NULL_MARKERS) {
+        if (value.is(marker)) {
+          return marker;
+        }
+      }
+    }
+    return null;
+  }
+
+  void add(CsvScanner.Value field) {
+    isUtf8 = isUtf8 && Utf8.isValid(field.bytes(), field.start(), field.length());
+    CsvScanner.Value value = field.strip();
+    if (value.length() == 0 || !(isBool || isInteger || isDouble || isDecimal || isDate)) {
+      return;
+    }
+    byte[] marker = infersNulls ? nullMarker(value) : null;
+    // A second marker may mean something else than the first.
+    if (marker != null && (nullMarker == null || value.is(nullMarker))) {
+      nullMarker = marker;
+    } else if (value.length() > LENGTH_MAX) {
+      isBool = isInteger = isDouble = isDecimal = isDate = false;
+    } else {
+      isBool =
+          isBool
+              && (value.text().equalsIgnoreCase("true") || value.text().equalsIgnoreCase("false"));
+      if (isDate) {
+        addDate(value);
+      }
+      if (isInteger || isDouble || isDecimal) {
+        addNumber(value);
+      }
+      hasValue = hasValue || !isNotFinite(value); // Nan is also a name
+    }
+  }
+
+  private void addDate(CsvScanner.Value value) {
+    List<DatePattern> left = new ArrayList<>(2);
+    for (DatePattern pattern : patterns) {
+      long micros = pattern.parse(value);
+      if (micros != DatePattern.INVALID) {
+        left.add(pattern);
+        hasTime = hasTime || micros % Times.DAY_US != 0 || value.text().contains(":");
+      }
+    }
+    isDate = !left.isEmpty();
+    patterns = isDate ? left : patterns;
+  }
+
+  private void addNumber(CsvScanner.Value value) {
+    byte[] text = value.bytes();
+    int start = value.start();
+    int end = start + value.length();
+    int first = text[start] == '-' || text[start] == '+' ? start + 1 : start;
+    int point = skipDigits(text, first, end);
+    int exponent = point < end && text[point] == '.' ? skipDigits(text, point + 1, end) : point;
+    int whole = point - first;
+    int fraction = Math.max(0, exponent - point - 1);
+    // Postal codes have leading zeros, and telephone numbers a plus.
+    boolean isCode = (whole > 1 && text[first] == '0') || (point == end && text[start] == '+');
+    if (isCode || whole + fraction == 0 || !isExponent(text, exponent, end)) {
+      isInteger = isDecimal = false;
+      isDouble = isDouble && isNotFinite(value);
+      return;
+    }
+    isInteger = isInteger && Bytes.isLong(text, start, value.length());
+    wholeDigits = Math.max(wholeDigits, whole == 1 && text[first] == '0' ? 0 : whole);
+    scale = Math.max(scale, fraction);
+    isDecimal = isDecimal && exponent == end && wholeDigits + scale <= Type.MAX_PRECISION;
+    boolean isShort = exponent == end && whole + fraction <= DOUBLE_DIGITS;
+    isDouble = isDouble && (isShort || (point < end && isKeptByDouble(value.text())));
+  }
+
+  /** Whether a double, written with as many digits, is the same number. */
+  private static boolean isKeptByDouble(String text) {
+    double parsed = Double.parseDouble(text);
+    if (Double.isInfinite(parsed)) {
+      return false;
+    }
+    BigDecimal number = new BigDecimal(text).stripTrailingZeros();
+    MathContext digits = new MathContext(number.precision(), RoundingMode.HALF_EVEN);
+    return BigDecimal.valueOf(parsed).compareTo(number) == 0
+        || new BigDecimal(parsed).round(digits).compareTo(number) == 0;
+  }
+
+  /** Whether a range is empty, or an exponent of up to three digits. */
+  private static boolean isExponent(byte[] text, int start, int end) {
+    if (end - start < 2) {
+      return start == end;
+    }
+    int first = text[start + 1] == '-' || text[start + 1] == '+' ? start + 2 : start + 1;
+    return (text[start] == 'e' || text[start] == 'E')
+        && first < end
+        && end - first <= 3
+        && skipDigits(text, first, end) == end;
+  }
+
+  private static boolean isNotFinite(CsvScanner.Value value) {
+    return NOT_FINITE.contains(value.text().toLowerCase(Locale.ROOT));
+  }
+
+  private static int skipDigits(byte[] text, int start, int end) {
+    int at = start;
+    while (at < end && isDigit(text[at])) {
+      at++;
+    }
+    return at;
+  }
+
+  private static boolean isDigit(byte b) {
+    return b >= '0' && b <= '9';
+  }
+
+  List<DatePattern> patterns() {
+    return patterns;
+  }
+
+  /** Whether the values are dates, but day and month can't be told apart. */
+  boolean isAmbiguous() {
+    return isDate && !isPatternGiven && patterns.size() > 1;
+  }
+
+  /** Whether there are values, and all are numbers, dates or booleans. */
+  boolean isTyped() {
+    return hasValue && (isDate || isBool || isInteger || isDouble || isDecimal);
+  }
+
+  /** Whether there are only NULLs, or numbers that are not finite. */
+  boolean isEmpty() {
+    return !hasValue;
+  }
+
+  Type type() {
+    if (!isTyped() || isAmbiguous()) {
+      return isUtf8 ? Type.TEXT : Type.BYTES;
+    } else if (isDate) {
+      return hasTime ? Type.TIMESTAMP : Type.DATE;
+    } else if (isBool) {
+      return Type.BOOL;
+    } else if (isInteger) {
+      return Type.I64;
+    }
+    return isDouble ? Type.F64 : Type.decimal(Type.MAX_PRECISION, scale);
+  }
+}

@@ -1,0 +1,120 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.encoding.Packer;
+import io.hydrion.util.OptionalDependency;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.zip.GZIPInputStream;
+import net.jpountz.lz4.LZ4Exception;
+import net.jpountz.lz4.LZ4Factory;
+import org.xerial.snappy.Snappy;
+
+/** The codecs of blocks in Arrow and Parquet files, whose announced sizes are not trusted. */
+enum Compression {
+  SNAPPY,
+  GZIP,
+  ZSTD,
+  BROTLI,
+  LZ4_FRAME,
+  LZ4_RAW;
+
+  static final int BYTES_MAX = 1 << 30;
+
+  /** A block is copied several times. No keys are evicted for one that could never be loaded. */
+  private static final long DECOMPRESSED_MAX =
+      Math.min(BYTES_MAX, Runtime.getRuntime().maxMemory() / 8);
+
+  /** The formats cannot compress more than this. */
+  private static final long SNAPPY_RATIO_MAX = 22;
+
+  private static final long LZ4_RATIO_MAX = 255;
+
+  /** Decompresses a block, which must have the announced size. The caller releases the memory. */
+  byte[] decompress(ByteBuffer block, long size, MemoryTracker memory, Runnable check) {
+    if (size < 0 || size > DECOMPRESSED_MAX) {
+      throw TableException.format(
+          "a compressed block announces %d bytes; this heap allows %d", size, DECOMPRESSED_MAX);
+    }
+    MemoryTracker passing = MemoryTracker.of(memory);
+    byte[] bytes;
+    try {
+      byte[] from = allocate(block.remaining(), passing);
+      block.get(block.position(), from);
+      bytes = decode(from, (int) size, passing, check);
+    } catch (IOException e) {
+      throw TableException.format(
+          "a block of %s is damaged, or does not have the %d bytes that it announces", this, size);
+    } catch (NoClassDefFoundError e) {
+      String library = this == LZ4_FRAME || this == LZ4_RAW ? "LZ4" : name();
+      throw TableException.invalid("%s", OptionalDependency.valueOf(library).neededBy("this file"));
+    } finally {
+      passing.releaseAll();
+    }
+    memory.take(size);
+    return bytes;
+  }
+
+  private byte[] decode(byte[] from, int size, MemoryTracker memory, Runnable check)
+      throws IOException {
+    Codec.Output to = new Codec.Output(size, memory, check);
+    try {
+      switch (this) {
+        case SNAPPY -> {
+          return SnappyBlocks.decode(from, size, memory);
+        }
+        case LZ4_RAW -> {
+          return Lz4Blocks.decode(from, size, memory);
+        }
+        case GZIP -> to.copy(new GZIPInputStream(new ByteArrayInputStream(from)));
+        case ZSTD -> Codec.ZSTD.decode(from, to, Packer.CPU);
+        case BROTLI -> Codec.BROTLI.decode(from, to, Packer.CPU);
+        case LZ4_FRAME -> Codec.LZ4.decode(from, to, Packer.CPU);
+      }
+    } catch (TableException e) {
+      require(!to.hasOverflowed()); // more memory would not help
+      throw e;
+    }
+    byte[] bytes = to.toBytes();
+    require(bytes.length == size);
+    return bytes;
+  }
+
+  private static byte[] allocate(int size, MemoryTracker memory) {
+    memory.take(size);
+    return MemoryTracker.newBytes(size);
+  }
+
+  private static void require(boolean isRight) throws IOException {
+    if (!isRight) {
+      throw new IOException("wrong size");
+    }
+  }
+
+  // In classes of their own, so that a library is loaded only for its codec.
+
+  private static final class SnappyBlocks {
+    static byte[] decode(byte[] from, int size, MemoryTracker memory) throws IOException {
+      // The native code writes as many bytes as the block says, whatever the array's length.
+      require(size <= SNAPPY_RATIO_MAX * from.length && Snappy.uncompressedLength(from) == size);
+      byte[] to = allocate(size, memory);
+      require(Snappy.uncompress(from, 0, from.length, to, 0) == size);
+      return to;
+    }
+  }
+
+  private static final class Lz4Blocks {
+    static byte[] decode(byte[] from, int size, MemoryTracker memory) throws IOException {
+      require(size <= LZ4_RATIO_MAX * from.length);
+      byte[] to = allocate(size, memory);
+      try {
+        require(LZ4Factory.safeInstance().safeDecompressor().decompress(from, to) == size);
+      } catch (LZ4Exception | IndexOutOfBoundsException e) {
+        throw new IOException(e);
+      }
+      return to;
+    }
+  }
+}

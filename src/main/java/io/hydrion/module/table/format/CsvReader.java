@@ -1,0 +1,415 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.util.Bytes;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Reads CSV, and infers what the options leave open. Types follow from all rows, not a sample. */
+final class CsvReader implements TableFile {
+  private static final String YEAR = "(19|20)\\d\\d";
+
+  /** The comma comes last: it is also found in numbers and in text. */
+  private static final String DELIMITERS = "\t;|,";
+
+  private static final int SAMPLE_RECORDS = 100;
+
+  /** Long records make smaller batches. */
+  private static final int BATCH_BYTES = 16 << 20;
+
+  private final ByteSource source;
+  private final LoadOptions options;
+  private final MemoryTracker memory;
+  private final Runnable check;
+  private final List<byte[]> nulls;
+  private final List<DatePattern> patterns;
+  private final int quote;
+  private final int delimiter;
+
+  /** What the first record would name the columns. */
+  private final List<String> names;
+
+  private @Nullable Inferred inferred;
+
+  /** What a pass over the whole file has shown. */
+  private record Inferred(boolean hasHeader, List<ColumnProfile> columns) {}
+
+  CsvReader(ByteSource source, LoadOptions options, MemoryTracker memory, Runnable check) {
+    this.source = source;
+    this.options = options;
+    this.memory = memory;
+    this.check = check;
+    TableException.checkFormat(
+        !source.has(0, "\377\376") && !source.has(0, "\376\377"),
+        "the file is UTF-16: convert it to UTF-8");
+    TableException.checkFormat(
+        Stream.of("\37\213", "\50\265\57\375", "PK\3\4").noneMatch(magic -> source.has(0, magic)),
+        "the file is compressed or an archive: unpack it");
+    nulls = options.nulls().stream().map(Bytes::utf8).toList();
+    patterns =
+        options.dateFormat() == null
+            ? DatePattern.COMMON
+            : List.of(new DatePattern(options.dateFormat()), DatePattern.ISO);
+    quote = options.quote() == null ? '"' : character(options.quote(), "NONE", CsvScanner.NONE);
+    delimiter =
+        options.delimiter() == null
+            ? inferDelimiter()
+            : character(options.delimiter(), "TAB", '\t');
+    if (delimiter == quote) {
+      throw TableException.invalid("the delimiter and the quote are the same");
+    }
+    try (CsvScanner in = scan(delimiter)) {
+      names = names(in);
+    }
+    if (names.size() == 1 && options.delimiter() == null) {
+      refuseTitle();
+    }
+  }
+
+  private static int character(String option, String word, int meaning) {
+    if (option.equalsIgnoreCase(word)) {
+      return meaning;
+    } else if (!option.matches("[\\p{ASCII}&&[^\r\n]]")) {
+      throw TableException.invalid("one ASCII character or %s is expected", word);
+    }
+    return option.charAt(0);
+  }
+
+  private CsvScanner scan(int by) {
+    return new CsvScanner(source, by, quote, options.skippedLines(), memory, check);
+  }
+
+  /** One field above lines of several may be a title, or the header of a single column. */
+  private void refuseTitle() {
+    for (int candidate : DELIMITERS.chars().toArray()) {
+      TableException.checkFormat(
+          !isRegular(candidate, 1),
+          "the first line has one field, and the others more: skip it, or give the delimiter");
+    }
+  }
+
+  /** Whether a delimiter splits a sample of the records behind the first ones alike. */
+  private boolean isRegular(int candidate, int skipped) {
+    try (CsvScanner in = scan(candidate)) {
+      int width = skipped == 0 ? in.size() : 0;
+      for (int i = 1; i < SAMPLE_RECORDS && in.next(true); i++) {
+        if (i > skipped && in.size() != width) {
+          return false;
+        }
+        width = in.size();
+      }
+      return width > 1;
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.FORMAT) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  /** The first that splits all records of a sample alike, or else splits the first one most. */
+  private int inferDelimiter() {
+    int best = ',';
+    int widthMax = 1;
+    for (int candidate : DELIMITERS.chars().toArray()) {
+      try (CsvScanner in = scan(candidate)) {
+        int width = in.size();
+        if (width > widthMax) {
+          best = candidate;
+          widthMax = width;
+        }
+        if (isRegular(candidate, 0)) {
+          return candidate;
+        }
+      } catch (TableException e) {
+        if (e.reason() != TableException.Reason.FORMAT) {
+          throw e;
+        }
+      }
+    }
+    return best;
+  }
+
+  /** The fields of a record as names; empty and repeated ones are made distinct. */
+  private static List<String> names(CsvScanner in) {
+    Set<String> taken = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    List<String> names = new ArrayList<>();
+    for (int i = 0; i < in.size(); i++) {
+      CsvScanner.Value value = in.value(i);
+      int length = Math.min(value.length(), 4 * (Schema.NAME_MAX + 1));
+      String text =
+          Utf8.isValid(value.bytes(), value.start(), value.length())
+              ? new String(value.bytes(), value.start(), length, StandardCharsets.UTF_8)
+              : Bytes.string(value.bytes(), value.start(), length);
+      String base = text.isBlank() ? numbered(i) : text.strip();
+      String name = base;
+      for (int n = 2; !taken.add(name); n++) {
+        name = base + "_" + n;
+      }
+      names.add(name);
+    }
+    return names;
+  }
+
+  private static String numbered(int column) {
+    return "column" + (column + 1);
+  }
+
+  /** Goes to the next record, which must be as wide as the first. */
+  private boolean next(CsvScanner in) {
+    boolean isThere = in.next(names.size() > 1);
+    if (isThere && in.size() != names.size()) {
+      throw TableException.format(
+          "line %d, column %d: the first line has %d fields, and this one %d",
+          in.line(0), Math.min(in.size(), names.size()) + 1, names.size(), in.size());
+    }
+    return isThere;
+  }
+
+  private boolean isNull(CsvScanner.Value value) {
+    if (value.isQuoted()) {
+      return false;
+    }
+    for (int i = 0; i < nulls.size(); i++) {
+      if (value.is(nulls.get(i))) {
+        return true;
+      }
+    }
+    return value.length() == 0;
+  }
+
+  // ---- inference
+
+  private Inferred inferred() {
+    if (inferred != null) {
+      return inferred;
+    }
+    List<ColumnProfile> columns = Stream.generate(this::profile).limit(names.size()).toList();
+    try (CsvScanner first = scan(delimiter);
+        CsvScanner in = scan(delimiter)) {
+      while (next(in)) {
+        add(in, columns);
+      }
+      boolean hasHeader =
+          options.hasHeader() == null ? isHeader(first, columns) : options.hasHeader();
+      if (!hasHeader) {
+        add(first, columns);
+      }
+      inferred = new Inferred(hasHeader, columns);
+      return inferred;
+    }
+  }
+
+  private ColumnProfile profile() {
+    return new ColumnProfile(nulls.isEmpty(), patterns, options.dateFormat() != null);
+  }
+
+  private void add(CsvScanner in, List<ColumnProfile> columns) {
+    for (int i = 0; i < columns.size(); i++) {
+      CsvScanner.Value value = in.value(i);
+      if (!isNull(value)) {
+        columns.get(i).add(value);
+      }
+    }
+  }
+
+  /** A header has a word above numbers or dates, no number or date at all, or years. */
+  private boolean isHeader(CsvScanner first, List<ColumnProfile> below) {
+    List<ColumnProfile> own = Stream.generate(this::profile).limit(names.size()).toList();
+    add(first, own);
+    boolean hasValue = false;
+    boolean hasOnlyYears = true;
+    for (int i = 0; i < own.size(); i++) {
+      if (!own.get(i).isEmpty()) {
+        boolean isWord = !own.get(i).isTyped() && !names.get(i).matches("[-+.\\d]+");
+        if (isWord && below.get(i).isTyped()) {
+          return true;
+        }
+        hasValue |= !isWord;
+        hasOnlyYears &= isWord || names.get(i).matches(YEAR);
+      }
+    }
+    return !hasValue || (hasOnlyYears && namesYears());
+  }
+
+  /** Whether two neighbours in the first record are successive years, above what is no year. */
+  private boolean namesYears() {
+    try (CsvScanner second = scan(delimiter)) {
+      return next(second)
+          && IntStream.range(1, names.size())
+              .anyMatch(
+                  i ->
+                      namesYear(i - 1, second)
+                          && namesYear(i, second)
+                          && Math.abs(
+                                  Integer.parseInt(names.get(i))
+                                      - Integer.parseInt(names.get(i - 1)))
+                              == 1);
+    }
+  }
+
+  private boolean namesYear(int column, CsvScanner second) {
+    CsvScanner.Value below = second.value(column).strip();
+    return names.get(column).matches(YEAR)
+        && !(below.length() == 4 && below.text().matches("[12]\\d+"));
+  }
+
+  @Override
+  public Schema schema() {
+    Inferred found = inferred();
+    if (options.format() == null && found.hasHeader && names.size() == 1) {
+      try (CsvScanner in = scan(delimiter)) {
+        TableException.checkFormat(
+            in.next(false), "the data are one word: pass the content of a file, not its name");
+      }
+    }
+    Schema.Builder schema = Schema.builder();
+    for (int i = 0; i < names.size(); i++) {
+      schema.nullable(found.hasHeader ? names.get(i) : numbered(i), found.columns.get(i).type());
+    }
+    return schema.build();
+  }
+
+  // ---- rows
+
+  private boolean hasHeader(Schema schema) {
+    if (options.hasHeader() != null) {
+      return options.hasHeader();
+    }
+    // Numbered names come from empty fields, which rows have too.
+    for (int i = 0; inferred == null && i < names.size(); i++) {
+      String name = names.get(i);
+      if (!name.equals(numbered(i))
+          && schema.columns().stream().anyMatch(column -> column.name().equalsIgnoreCase(name))) {
+        return true;
+      }
+    }
+    return inferred().hasHeader;
+  }
+
+  @Override
+  public void read(Schema schema, Consumer<Rows> to) {
+    boolean hasHeader = hasHeader(schema);
+    if (!hasHeader && names.size() != schema.columns().size()) {
+      throw TableException.format(
+          "the file has no header and %d columns, but the table has %d",
+          names.size(), schema.columns().size());
+    }
+    MemoryTracker held = MemoryTracker.of(memory);
+    Rows rows = new Rows(schema, held);
+    List<Target> targets = new ArrayList<>();
+    for (int i = 0; i < names.size(); i++) {
+      int column = hasHeader ? schema.indexOf(names.get(i)) : i;
+      targets.add(new Target(i, schema.columns().get(column), rows.column(column)));
+    }
+    int[] missing = hasHeader ? RowAssembler.missing(schema, names) : new int[0];
+    try (CsvScanner in = scan(delimiter)) {
+      long batchStart = 0;
+      for (boolean isThere = !hasHeader || next(in); isThere; ) {
+        for (Target target : targets) {
+          target.read(in);
+        }
+        for (int column : missing) {
+          rows.column(column).appendNull();
+        }
+        isThere = next(in);
+        if (!isThere || rows.size() == RowGroup.ROWS || in.offset() - batchStart > BATCH_BYTES) {
+          to.accept(rows);
+          rows.clear();
+          batchStart = in.offset();
+        }
+      }
+    } finally {
+      held.releaseAll();
+    }
+  }
+
+  /** Where the values of a field go. */
+  private final class Target {
+    private final int field;
+    private final Column column;
+    private final ColumnBuilder to;
+    private @Nullable DatePattern pattern;
+
+    Target(int field, Column column, ColumnBuilder to) {
+      this.field = field;
+      this.column = column;
+      this.to = to;
+    }
+
+    void read(CsvScanner in) {
+      try {
+        append(in.value(field));
+      } catch (TableException e) {
+        if (e.reason() != TableException.Reason.VALUE) {
+          throw e;
+        }
+        throw TableException.value(
+            "line %d, column %d (%s): %s",
+            in.line(field), field + 1, column.name(), String.valueOf(e.getMessage()));
+      }
+    }
+
+    private void append(CsvScanner.Value raw) {
+      boolean isText = to.type().storage() == Type.Storage.BYTES;
+      CsvScanner.Value value = isText ? raw : raw.strip();
+      boolean isMarker =
+          !isText
+              && (value.length() == 0
+                  || (nulls.isEmpty() && ColumnProfile.nullMarker(value) != null));
+      if (isMarker || isNull(raw)) {
+        if (!column.nullable()) {
+          throw TableException.value("the column can't be NULL");
+        }
+        to.appendNull();
+        return;
+      }
+      boolean isDate = to.type().equals(Type.DATE);
+      boolean isTime = isDate || to.type().equals(Type.TIMESTAMP);
+      long micros = isTime ? parseTime(value) : DatePattern.INVALID;
+      if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_US == 0)) {
+        to.append(isDate ? micros / Times.DAY_US : micros);
+      } else if (isTime) {
+        throw TableException.value(
+            "'%s' is not a valid %s like %s", value.shown(), to.type(), String.valueOf(pattern));
+      } else {
+        ValueText.append(to, value.bytes(), value.start(), value.length());
+      }
+    }
+
+    /** The first value of a column chooses the pattern; if it fits several, the others do. */
+    private long parseTime(CsvScanner.Value value) {
+      if (pattern == null) {
+        ColumnProfile profile = profile();
+        profile.add(value);
+        if (profile.isAmbiguous()) {
+          profile = inferred().columns.get(field);
+        }
+        if (profile.isAmbiguous()) {
+          throw TableException.value(
+              "the dates may be %s or %s: give the date format",
+              profile.patterns().get(0), profile.patterns().get(1));
+        }
+        pattern = profile.patterns().getFirst();
+      }
+      return pattern.parse(value);
+    }
+  }
+}

@@ -1,0 +1,157 @@
+package io.hydrion.module.table.format;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Makes rows of records, each of which is a key followed by fields and their values. */
+public final class FieldRows {
+  private static final String ADVICE = "create the table first, with the fields that you want";
+
+  /** Encoding makes several copies of a batch that nobody counts, on a server that may be full. */
+  private static final int BATCH_BYTES = 1 << 20;
+
+  private static final int SHOWN_MAX = 64;
+
+  private final Map<ByteKey, Integer> positions = new HashMap<>();
+  private final int keyPosition;
+  private final Rows rows;
+  private final Consumer<Rows> to;
+  private long bytes;
+
+  /** A field goes to the column with exactly its name, if there is one. */
+  public FieldRows(Schema schema, String keyColumn, MemoryTracker memory, Consumer<Rows> to) {
+    this.to = to;
+    rows = new Rows(schema, memory);
+    for (Column column : schema.columns()) {
+      positions.put(new ByteKey(Bytes.utf8(column.name())), positions.size());
+    }
+    Integer position = positions.remove(new ByteKey(Bytes.utf8(keyColumn)));
+    keyPosition = position == null ? -1 : position;
+  }
+
+  public static TableException tooManyFields() {
+    return TableException.invalid(
+        "the keys have more than %d different fields: %s", Schema.COLUMNS_MAX - 1, ADVICE);
+  }
+
+  private static String shown(byte[] name) {
+    return new String(name, 0, Math.min(name.length, SHOWN_MAX), UTF_8);
+  }
+
+  /** Adds a record. After a failure, no more can be added. */
+  public void add(List<byte[]> record) {
+    byte[] @Nullable [] values = new byte[rows.schema().columns().size()][];
+    if (keyPosition >= 0) {
+      values[keyPosition] = record.getFirst();
+    }
+    for (int i = 1; i < record.size(); i += 2) {
+      if (positions.get(new ByteKey(record.get(i))) instanceof Integer position) {
+        values[position] = record.get(i + 1);
+      }
+    }
+    for (int i = 0; i < values.length; i++) {
+      Column column = rows.schema().columns().get(i);
+      try {
+        append(values[i], column, rows.column(i));
+      } catch (TableException e) {
+        if (e.reason() != TableException.Reason.VALUE) {
+          throw e;
+        }
+        throw TableException.value(
+            "key '%s', column '%s': %s",
+            shown(record.getFirst()), column.name(), String.valueOf(e.getMessage()));
+      }
+    }
+    if (rows.size() == RowGroup.ROWS || bytes > BATCH_BYTES) {
+      flush();
+    }
+  }
+
+  private void append(byte @Nullable [] text, Column column, ColumnBuilder target) {
+    Type type = column.type();
+    boolean isString = type.storage() == Type.Storage.BYTES;
+    CsvScanner.Value value = text == null ? null : isString ? value(text) : value(text).strip();
+    if (value == null || (!isString && value.length() == 0)) {
+      if (!column.nullable()) {
+        throw TableException.value("the column can't be NULL");
+      }
+      target.appendNull();
+      return;
+    }
+    bytes += value.length();
+    boolean isDate = type.equals(Type.DATE);
+    long micros =
+        isDate || type.equals(Type.TIMESTAMP) ? DatePattern.ISO.parse(value) : DatePattern.INVALID;
+    if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_US == 0)) {
+      target.append(isDate ? micros / Times.DAY_US : micros);
+    } else {
+      ValueText.append(target, value.bytes(), value.start(), value.length());
+    }
+  }
+
+  private static CsvScanner.Value value(byte[] text) {
+    return new CsvScanner.Value(text, 0, text.length, false);
+  }
+
+  /** Passes on the rows that do not fill a group. */
+  public void flush() {
+    if (rows.size() > 0) {
+      to.accept(rows);
+      rows.clear();
+      bytes = 0;
+    }
+  }
+
+  /** The columns that hold the fields of all records so far. */
+  public static final class Inference {
+    private final Map<String, ColumnProfile> profiles = new TreeMap<>();
+
+    public void add(List<byte[]> record) {
+      for (int i = 1; i < record.size(); i += 2) {
+        byte[] field = record.get(i);
+        String name = new String(field, 0, Math.min(field.length, 4 * Schema.NAME_MAX + 1), UTF_8);
+        if (name.isBlank()
+            || name.length() > Schema.NAME_MAX
+            || !Utf8.isValid(field, 0, field.length)) {
+          throw TableException.invalid(
+              "a field of key '%s' is no name for a column: %s", shown(record.getFirst()), ADVICE);
+        }
+        profiles
+            .computeIfAbsent(name, any -> new ColumnProfile(false, List.of(DatePattern.ISO), false))
+            .add(value(record.get(i + 1)));
+        if (profiles.size() >= Schema.COLUMNS_MAX) {
+          throw tooManyFields();
+        }
+      }
+    }
+
+    /** Adds the columns, in the order of their names, and builds the schema. */
+    public Schema complete(Schema.Builder schema) {
+      profiles.forEach((name, profile) -> schema.nullable(name, profile.type()));
+      try {
+        return schema.build();
+      } catch (TableException e) { // names that differ only in case
+        throw TableException.invalid("%s: %s", String.valueOf(e.getMessage()), ADVICE);
+      }
+    }
+  }
+}

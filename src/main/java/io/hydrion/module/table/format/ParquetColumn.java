@@ -1,0 +1,211 @@
+package io.hydrion.module.table.format;
+
+import dev.hardwood.metadata.LogicalType;
+import dev.hardwood.metadata.PhysicalType;
+import dev.hardwood.schema.ColumnSchema;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
+import java.math.BigInteger;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/** A column of a Parquet file: its physical type, and how its values become those of a table. */
+final class ParquetColumn {
+  private static final long JULIAN_DAY_OF_1970 = 2_440_588;
+  private static final int DECIMAL_BYTES_MAX = 32;
+
+  /** Adds a stored value to a column of the table's type. */
+  interface Converter {
+    void append(Vector stored, int row, ColumnBuilder to);
+  }
+
+  private record Mapping(Type type, Converter converter, @Nullable WideNumbers wide) {
+    Mapping(Type type, Converter converter) {
+      this(type, converter, null);
+    }
+  }
+
+  private final ColumnSchema column;
+  private final Mapping mapping;
+
+  ParquetColumn(ColumnSchema column) {
+    this.column = column;
+    mapping = mapping(column);
+  }
+
+  private static Mapping mapping(ColumnSchema column) {
+    PhysicalType physical = column.type();
+    LogicalType logical = column.logicalType();
+    Type stored = storedType(physical);
+    boolean isBytes = stored.equals(Type.BYTES);
+    if (physical == PhysicalType.INT96) {
+      return new Mapping(Type.TIMESTAMP, (from, row, to) -> to.append(int96(bytes(from, row))));
+    } else if (logical == null
+        || logical instanceof LogicalType.NullType
+        || logical instanceof LogicalType.BsonType
+        || logical instanceof LogicalType.GeometryType
+        || logical instanceof LogicalType.GeographyType) {
+      return unchanged(stored);
+    } else if (logical instanceof LogicalType.IntType of && stored.isInteger()) {
+      return of.isSigned() || of.bitWidth() < 32
+          ? unchanged(stored)
+          : stored.equals(Type.I32)
+              ? new Mapping(
+                  Type.I64, (from, row, to) -> to.append(from.longs()[row] & 0xffff_ffffL))
+              : asText(WideNumbers.UNSIGNED);
+    } else if (logical instanceof LogicalType.DecimalType of && (stored.isInteger() || isBytes)) {
+      WideNumbers wide = WideNumbers.ofDecimal(of.precision(), of.scale());
+      return wide == null ? decimal(Type.decimal(of.precision(), of.scale())) : asText(wide);
+    } else if (logical instanceof LogicalType.DateType && stored.isInteger()) {
+      return scaled(Type.DATE, 1, 1);
+    } else if (logical instanceof LogicalType.TimestampType of && stored.isInteger()) {
+      return switch (of.unit()) {
+        case MILLIS -> scaled(Type.TIMESTAMP, 1000, 1);
+        case MICROS -> scaled(Type.TIMESTAMP, 1, 1);
+        case NANOS -> scaled(Type.TIMESTAMP, 1, 1000);
+      };
+    } else if (isBytes
+        && (logical instanceof LogicalType.StringType
+            || logical instanceof LogicalType.EnumType
+            || logical instanceof LogicalType.JsonType)) {
+      return unchanged(Type.TEXT);
+    } else if (isBytes && logical instanceof LogicalType.UuidType) {
+      return new Mapping(Type.TEXT, (from, row, to) -> to.appendValue(uuid(bytes(from, row))));
+    } else if (isBytes && logical instanceof LogicalType.Float16Type) {
+      return new Mapping(
+          Type.F32,
+          (from, row, to) ->
+              to.append(Float.float16ToFloat(Short.reverseBytes(bytes(from, row).getShort()))));
+    }
+    throw TableException.invalid(
+        "column '%s' is a %s of Parquet, which tables don't have", column.name(), logical);
+  }
+
+  private static Type storedType(PhysicalType physical) {
+    return switch (physical) {
+      case BOOLEAN -> Type.BOOL;
+      case INT32 -> Type.I32;
+      case INT64 -> Type.I64;
+      case FLOAT -> Type.F32;
+      case DOUBLE -> Type.F64;
+      case INT96, BYTE_ARRAY, FIXED_LEN_BYTE_ARRAY -> Type.BYTES;
+    };
+  }
+
+  private static Mapping unchanged(Type type) {
+    return new Mapping(type, (from, row, to) -> to.append(from, row, 1));
+  }
+
+  private static Mapping asText(WideNumbers wide) {
+    return new Mapping(
+        Type.TEXT,
+        (from, row, to) -> {
+          boolean isLong = from.type().isInteger();
+          requireRange(isLong || from.pool().length(row) <= DECIMAL_BYTES_MAX, Type.TEXT);
+          wide.append(
+              isLong
+                  ? ByteBuffer.allocate(Long.BYTES).putLong(from.longs()[row]).array()
+                  : from.pool().get(row),
+              to);
+        },
+        wide);
+  }
+
+  private static Mapping scaled(Type type, long factor, long divisor) {
+    long min = type.min() / factor;
+    long max = type.max() / factor;
+    return new Mapping(
+        type,
+        (from, row, to) -> {
+          long value = Math.floorDiv(from.longs()[row], divisor);
+          requireRange(value >= min && value <= max, type);
+          to.append(value * factor);
+        });
+  }
+
+  private static Mapping decimal(Type type) {
+    return new Mapping(
+        type,
+        (from, row, to) -> {
+          long value;
+          if (from.type().isInteger()) {
+            value = from.longs()[row];
+          } else {
+            requireRange(from.pool().length(row) <= DECIMAL_BYTES_MAX, type);
+            BigInteger wide = new BigInteger(from.pool().get(row));
+            requireRange(wide.bitLength() < Long.SIZE, type);
+            value = wide.longValue();
+          }
+          requireRange(type.holds(value), type);
+          to.append(value);
+        });
+  }
+
+  private static ByteBuffer bytes(Vector from, int row) {
+    return ByteBuffer.wrap(from.pool().bytes(), from.pool().start(row), from.pool().length(row));
+  }
+
+  private static long int96(ByteBuffer bytes) {
+    long nanos = bytes.order(ByteOrder.LITTLE_ENDIAN).getLong();
+    long day = bytes.getInt() - JULIAN_DAY_OF_1970;
+    long micros = day * Times.DAY_US + Math.floorDiv(nanos, 1000);
+    requireRange(Type.DATE.holds(day) && Type.TIMESTAMP.holds(micros), Type.TIMESTAMP);
+    return micros;
+  }
+
+  private static byte[] uuid(ByteBuffer bytes) {
+    return Bytes.of(new UUID(bytes.getLong(), bytes.getLong()).toString());
+  }
+
+  private static void requireRange(boolean fits, Type type) {
+    if (!fits) {
+      throw TableException.value("the value is out of range for %s", type);
+    }
+  }
+
+  String name() {
+    return column.name();
+  }
+
+  Type type() {
+    return mapping.type;
+  }
+
+  @Nullable WideNumbers wide() {
+    return mapping.wide;
+  }
+
+  Converter converter() {
+    return mapping.converter;
+  }
+
+  boolean isNullable() {
+    return column.maxDefinitionLevel() > 0;
+  }
+
+  PhysicalType physicalType() {
+    return column.type();
+  }
+
+  /** The type that holds the physical values as they are. */
+  Type storedType() {
+    return storedType(column.type());
+  }
+
+  /** The bytes of a plain value; 0 if they vary, or for a bit. */
+  int width() {
+    return switch (column.type()) {
+      case BOOLEAN, BYTE_ARRAY -> 0;
+      case INT32, FLOAT -> 4;
+      case INT64, DOUBLE -> 8;
+      case INT96 -> 12;
+      case FIXED_LEN_BYTE_ARRAY -> column.typeLength();
+    };
+  }
+}

@@ -1,0 +1,470 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.Table.Successor;
+import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.ByteReader;
+import io.hydrion.module.table.encoding.ByteWriter;
+import io.hydrion.module.table.encoding.Segment;
+import io.hydrion.module.table.encoding.SegmentCodec;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/**
+ * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
+ * defines the columns, or deletes and inserts rows. All numbers are little-endian.
+ */
+public final class TableLog {
+  /*
+   * part       := definition | rows
+   * definition := "HYL" and the version of the format, schema, number of indexes, column ids,
+   *               whether it is pinned
+   * rows       := ROWS, deleted rows, number of groups, (number of rows, a segment a column)...
+   *
+   * Deleted rows are ranges: two segments with the distance of each from the one before, and its
+   * length.
+   */
+  private static final int ROWS = 1;
+
+  static final int DEFINITION = 0x01_4c_59_48;
+
+  private static final int BUFFER = 1024;
+
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - 64;
+
+  private TableLog() {}
+
+  /**
+   * The columns of a table, and their storage options.
+   *
+   * @param indexed the ids of those that have an index
+   * @param isPinned as {@link Table#isPinned}
+   */
+  public record Definition(Schema schema, Set<Integer> indexed, boolean isPinned) {
+    public Definition(Schema schema) {
+      this(schema, Set.of(), false);
+    }
+
+    public static Definition of(Table table) {
+      return new Definition(table.schema(), table.indexed(), table.isPinned());
+    }
+
+    public Definition with(Schema other) {
+      return new Definition(other, indexed, isPinned);
+    }
+
+    public Definition withIndexes(Set<Integer> others) {
+      return new Definition(schema, others, isPinned);
+    }
+
+    public Definition pinned(boolean pinned) {
+      return new Definition(schema, indexed, pinned);
+    }
+  }
+
+  // ---- writing
+
+  /** Writes the body of a part. */
+  private interface Body {
+    void write(ByteWriter out) throws IOException;
+  }
+
+  /** Asks the heap before it grows, and before it is copied. */
+  private static final class PartBuffer extends ByteArrayOutputStream {
+    @Override
+    public synchronized void write(byte[] a, int off, int len) {
+      if (len > buf.length - count) {
+        int needed = checkLength((long) count + len);
+        buf = MemoryTracker.copy(buf, 0, Math.clamp(buf.length * 3L / 2, needed, LENGTH_MAX));
+      }
+      super.write(a, off, len);
+    }
+
+    @Override
+    public synchronized byte[] toByteArray() {
+      return MemoryTracker.copy(buf, 0, count);
+    }
+
+    synchronized void free() {
+      reset();
+      buf = new byte[0];
+    }
+  }
+
+  private static int checkLength(long length) {
+    if (length > LENGTH_MAX) {
+      throw TableException.invalid("the rows are too large for a table");
+    }
+    return (int) length;
+  }
+
+  private static byte[] part(Body body) {
+    ByteArrayOutputStream bytes = new PartBuffer();
+    ByteWriter out = new ByteWriter(bytes, BUFFER);
+    try {
+      body.write(out);
+      out.flush();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteArray();
+  }
+
+  /** The part that redefines the columns. */
+  public static byte[] definition(Definition definition) {
+    return part(
+        out -> {
+          out.write(DEFINITION);
+          TableCodec.write(definition.schema, out);
+          out.write(definition.indexed.size());
+          for (int id : new TreeSet<>(definition.indexed)) {
+            out.write(id);
+          }
+          out.write(definition.isPinned ? 1 : 0);
+        });
+  }
+
+  /**
+   * The part that inserts rows.
+   *
+   * @throws TableException for rows that don't fit their schema
+   */
+  public static byte[] insertion(Rows rows) {
+    return change(new long[0], rows);
+  }
+
+  /**
+   * The part that deletes rows and inserts others in one step.
+   *
+   * @param deleted the row numbers, in ascending order
+   * @throws TableException for rows that don't fit their schema
+   */
+  public static byte[] change(long[] deleted, Rows rows) {
+    rows.check();
+    return part(
+        out -> {
+          out.write(ROWS);
+          writeRanges(deleted, out);
+          out.write((rows.size() + RowGroup.ROWS - 1) / RowGroup.ROWS);
+          for (int from = 0; from < rows.size(); from += RowGroup.ROWS) {
+            writeGroup(rows, from, out);
+          }
+        });
+  }
+
+  private static void writeGroup(Rows rows, int from, ByteWriter out) throws IOException {
+    int size = Math.min(RowGroup.ROWS, rows.size() - from);
+    out.write(size);
+    for (int i = 0; i < rows.schema().columns().size(); i++) {
+      Vector values = rows.column(i).view();
+      if (size < rows.size()) {
+        ColumnBuilder some = new ColumnBuilder(values.type(), MemoryTracker.unlimited());
+        some.append(values, from, size);
+        values = some.view();
+      }
+      SegmentCodec.write(
+          Segment.encode(values, rows.schema().columns().get(i).hasDictionary()), out);
+    }
+  }
+
+  /** Builds a part that inserts rows, one row group at a time, and keeps only the encoded form. */
+  public static final class Insertion {
+
+    private final Query query;
+    private final List<byte[]> groups = new ArrayList<>();
+    private final PartBuffer bytes = new PartBuffer();
+    private final ByteWriter out = new ByteWriter(bytes);
+    private int length = 3 * Integer.BYTES;
+    private long rows;
+
+    /** The query limits time and memory. */
+    public Insertion(Query query) {
+      this.query = query;
+    }
+
+    /** The rows that a source adds. */
+    public static Insertion of(Query query, Consumer<Insertion> source) {
+      Insertion insertion = new Insertion(query);
+      source.accept(insertion);
+      return insertion;
+    }
+
+    /**
+     * Adds 1 to {@link RowGroup#ROWS} rows.
+     *
+     * @throws TableException for rows that don't fit their schema, or if a limit is exceeded
+     */
+    public void add(Rows group) {
+      query.check();
+      group.check();
+      bytes.reset();
+      try {
+        writeGroup(group, 0, out);
+        out.flush();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      length = checkLength((long) length + bytes.size());
+      rows += group.size();
+      query.memory().take(2L * bytes.size()); // finish() copies them
+      groups.add(bytes.toByteArray());
+    }
+
+    public long rows() {
+      return rows;
+    }
+
+    /** The part. It ends the use, so that the groups are garbage while the part is decoded. */
+    public byte[] finish() {
+      bytes.free();
+      byte[] part = MemoryTracker.newBytes(length);
+      ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
+      int deletedRanges = 0;
+      body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
+      groups.forEach(body::put);
+      groups.clear();
+      return part;
+    }
+  }
+
+  private static void writeRanges(long[] rows, ByteWriter out) throws IOException {
+    ColumnBuilder gaps = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
+    ColumnBuilder lengths = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
+    long end = 0;
+    for (int i = 0; i < rows.length; ) {
+      long first = rows[i];
+      gaps.append(first - end);
+      for (end = first; i < rows.length && rows[i] == end; i++) {
+        end++;
+      }
+      lengths.append(end - first);
+    }
+    out.write(gaps.size());
+    if (gaps.size() > 0) {
+      MemoryTracker.requireHeap(2 * gaps.memoryBytes()); // for encoding
+      SegmentCodec.write(Segment.encode(gaps.view()), out);
+      SegmentCodec.write(Segment.encode(lengths.view()), out);
+    }
+  }
+
+  /**
+   * The parts that insert the live rows of a table again, in large groups.
+   *
+   * @param firstRow rows with lower numbers are left out
+   * @param check called periodically; may throw to abort
+   */
+  public static List<byte[]> insertions(
+      TableSnapshot table, long firstRow, MemoryTracker memory, Runnable check) {
+    Schema schema = table.schema();
+    List<byte[]> parts = new ArrayList<>();
+    MemoryTracker buffered = MemoryTracker.of(memory);
+    Rows rows = new Rows(schema, buffered);
+    Scratch scratch = new Scratch();
+    for (RowGroup group : table.groups()) {
+      int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
+      for (int from = skipped / Scratch.ROWS * Scratch.ROWS;
+          from < group.size();
+          from += Scratch.ROWS) {
+        check.run();
+        if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
+          parts.add(insertion(rows));
+          memory.take(2L * parts.getLast().length); // with the decoded rows
+          buffered.releaseAll();
+          rows = new Rows(schema, buffered);
+        }
+        copy(group, from, skipped, rows, scratch);
+      }
+    }
+    if (rows.size() > 0) {
+      parts.add(insertion(rows));
+    }
+    return parts;
+  }
+
+  /** Copies the live rows of one batch of a group, except for its first rows. */
+  private static void copy(RowGroup group, int from, int skipped, Rows rows, Scratch scratch) {
+    Schema schema = rows.schema();
+    Scratch.Mark mark = scratch.mark();
+    int n = Math.min(Scratch.ROWS, group.size() - from);
+    int[] places = scratch.ints();
+    int live = 0;
+    int found = group.live(from, n, places);
+    for (int i = 0; i < found; i++) {
+      if (from + places[i] >= skipped) {
+        places[live++] = places[i];
+      }
+    }
+    for (int i = 0; live > 0 && i < schema.columns().size(); i++) {
+      Vector values = group.read(schema.columns().get(i), from, n, scratch);
+      rows.column(i).append(live == n ? values : values.gather(places, live, false, scratch));
+    }
+    scratch.release(mark);
+  }
+
+  /**
+   * The part that deletes the live rows of a group and inserts them again, which frees the group.
+   */
+  public static byte[] relocation(RowGroup group, Schema schema, MemoryTracker memory) {
+    Rows rows = new Rows(schema, memory);
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      copy(group, from, 0, rows, scratch);
+    }
+    return change(
+        IntStream.range(0, group.size())
+            .filter(row -> !group.isDeleted(row))
+            .mapToLong(row -> group.firstRow() + row)
+            .toArray(),
+        rows);
+  }
+
+  // ---- reading
+
+  static Definition readDefinition(ByteReader in) throws IOException {
+    Schema schema = TableCodec.readSchema(in);
+    Set<Integer> indexed = new HashSet<>();
+    for (int i = in.readInt(0, schema.columns().size()); i > 0; i--) {
+      int id = in.readInt();
+      if (schema.columns().stream().noneMatch(column -> column.id() == id)) {
+        throw TableException.format("the table is damaged: an index has no column");
+      }
+      indexed.add(id);
+    }
+    return new Definition(schema, indexed, in.readInt(0, 1) == 1);
+  }
+
+  /**
+   * A decoded part.
+   *
+   * @param bytes what is logged
+   * @param change applies it, or throws a {@link TableException} if it does not fit the table
+   */
+  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {}
+
+  /**
+   * Decodes a part for a table with this schema and at most this many rows.
+   *
+   * @throws TableException if it is invalid
+   */
+  public static Part decode(byte[] bytes, Schema schema, long rows) {
+    ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
+    try {
+      int kind = in.readInt();
+      if (kind == DEFINITION) {
+        Definition definition = readDefinition(in);
+        return new Part(bytes, false, table -> define(table, definition));
+      }
+      TableException.checkFormat(kind == ROWS, "a part is unknown");
+      int ranges = in.readInt(0, (int) Math.min(Integer.MAX_VALUE, rows));
+      List<Segment> deleted =
+          ranges == 0
+              ? List.of()
+              : List.of(
+                  SegmentCodec.read(Type.I64, ranges, in), SegmentCodec.read(Type.I64, ranges, in));
+      List<List<Segment>> groups = new ArrayList<>();
+      for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
+        int size = in.readInt(1, RowGroup.ROWS);
+        groups.add(new ArrayList<>());
+        for (Column column : schema.columns()) {
+          groups.getLast().add(SegmentCodec.read(column.type(), size, in));
+        }
+      }
+      return new Part(
+          bytes,
+          ranges == 0,
+          table -> {
+            if (ranges > 0) {
+              delete(table, deleted.getFirst(), deleted.getLast());
+            }
+            groups.forEach(segments -> table.insert(segments.getFirst().size(), segments));
+          });
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /**
+   * The table that some parts create; the first is a definition.
+   *
+   * @param check called periodically; may throw to abort
+   * @throws TableException if they are invalid
+   */
+  public static Table read(Iterable<byte[]> parts, Runnable check) {
+    Iterator<byte[]> each = parts.iterator();
+    Successor table = begin(new ByteReader(new ByteArrayInputStream(each.next())));
+    while (each.hasNext()) {
+      check.run();
+      decode(each.next(), table.schema(), table.rows()).change.accept(table);
+    }
+    return table.finish();
+  }
+
+  /** Reads a definition, and begins a table with it. */
+  static Successor begin(ByteReader in) {
+    try {
+      TableException.checkFormat(in.readInt() == DEFINITION, "its columns are not defined");
+      Definition definition = readDefinition(in);
+      Successor table = Table.empty(definition.schema).next();
+      define(table, definition);
+      return table;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void define(Successor table, Definition definition) {
+    table.define(definition.schema, definition.indexed);
+    table.pin(definition.isPinned);
+  }
+
+  private static void delete(Successor table, Segment gaps, Segment lengths) {
+    Scratch scratch = new Scratch();
+    long[] rows = new long[Scratch.ROWS];
+    int n = 0;
+    long at = 0;
+    for (int from = 0; from < gaps.size(); from += Scratch.ROWS) {
+      Scratch.Mark mark = scratch.mark();
+      int size = Math.min(Scratch.ROWS, gaps.size() - from);
+      long[] gap = gaps.read(from, size, scratch).longs();
+      long[] length = lengths.read(from, size, scratch).longs();
+      for (int i = 0; i < size; i++) {
+        at += gap[i];
+        if (gap[i] < 0 || at < 0 || length[i] < 1 || length[i] > table.rows() - at) {
+          throw TableException.format("the table is damaged: rows to delete are not there");
+        }
+        for (long end = at + length[i]; at < end; at++) {
+          if (n == rows.length) {
+            table.delete(rows, n);
+            n = 0;
+          }
+          rows[n++] = at;
+        }
+      }
+      scratch.release(mark);
+    }
+    table.delete(rows, n);
+  }
+}

@@ -1,0 +1,63 @@
+package io.hydrion.module.table.format;
+
+import dev.hardwood.internal.thrift.ThriftCompactReader;
+import io.hydrion.module.table.data.MemoryTracker;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** Reads Parquet's metadata with bounds on lengths, nesting and memory. */
+final class ThriftReader extends ThriftCompactReader {
+  private static final int DEPTH_MAX = 32;
+  private static final int STRUCT = 12;
+
+  /** Estimates of what an element of a list takes on the heap. */
+  private static final long STRUCT_BYTES = 400;
+
+  private static final long ELEMENT_BYTES = 32;
+
+  private final int length;
+  private final MemoryTracker memory;
+  private int depth;
+  private int skipped;
+
+  ThriftReader(ByteBuffer bytes, MemoryTracker memory) {
+    super(bytes);
+    this.length = bytes.remaining();
+    this.memory = memory;
+  }
+
+  private int fitting(long size) throws EOFException {
+    if (size < 0 || size > length - getBytesRead()) {
+      throw new EOFException();
+    }
+    return (int) size;
+  }
+
+  @Override
+  public byte[] readBinary() throws IOException {
+    int size = fitting(readVarint());
+    memory.take(2L * size);
+    byte[] bytes = MemoryTracker.newBytes(size);
+    readBytes(bytes);
+    return bytes;
+  }
+
+  @Override
+  public CollectionHeader readListHeader() throws IOException {
+    CollectionHeader header = super.readListHeader();
+    int size = fitting(header.size());
+    memory.take(size * (header.elementType() == STRUCT ? STRUCT_BYTES : ELEMENT_BYTES));
+    return header;
+  }
+
+  @Override
+  public void skipField(byte type) throws IOException {
+    // Hardwood skips the booleans of a collection without reading a byte.
+    if (++depth > DEPTH_MAX || ++skipped > length) {
+      throw new IOException("too many fields");
+    }
+    super.skipField(type);
+    depth--;
+  }
+}

@@ -1,0 +1,101 @@
+package io.hydrion.module.table.format;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A file's column of numbers that none of our types may hold: unsigned 64-bit integers, or decimals
+ * of more than 18 digits. They are read as text, and their values decide the type.
+ *
+ * @param scale the digits after the point
+ */
+record WideNumbers(int scale, boolean isUnsigned) {
+  static final WideNumbers UNSIGNED = new WideNumbers(0, true);
+
+  /** That of a decimal of 256 bits. */
+  private static final int SCALE_MAX = 76;
+
+  /** Null if our DECIMAL holds all values of this one. */
+  static @Nullable WideNumbers ofDecimal(int precision, int scale) {
+    TableException.checkFormat(scale >= 0 && scale <= SCALE_MAX, "a decimal has an invalid scale");
+    return precision <= Type.MAX_PRECISION ? null : new WideNumbers(scale, false);
+  }
+
+  /** Adds a number, given by its big-endian bytes without the point, to a column of text. */
+  void append(byte[] unscaled, ColumnBuilder to) {
+    BigInteger digits = isUnsigned ? new BigInteger(1, unscaled) : new BigInteger(unscaled);
+    to.appendValue(Bytes.of(new BigDecimal(digits, scale).toPlainString()));
+  }
+
+  /**
+   * The columns of a file. A wide one becomes an I64, or a DECIMAL of its scale, if all values fit;
+   * else it gets the type that they would have in a CSV.
+   *
+   * @param read the columns as they are read
+   * @param wide for each of those; null for an ordinary one
+   */
+  static Schema narrow(TableFile file, Schema read, List<@Nullable WideNumbers> wide) {
+    List<Profile> profiles = new ArrayList<>();
+    for (int i = 0; i < wide.size(); i++) {
+      if (wide.get(i) instanceof WideNumbers numbers) {
+        profiles.add(new Profile(i, numbers));
+      }
+    }
+    if (profiles.isEmpty()) {
+      return read;
+    }
+    file.read(read, rows -> profiles.forEach(profile -> profile.add(rows)));
+    Type[] types = read.columns().stream().map(Column::type).toArray(Type[]::new);
+    profiles.forEach(profile -> types[profile.column] = profile.type());
+    Schema.Builder schema = Schema.builder();
+    for (int i = 0; i < types.length; i++) {
+      schema.add(read.columns().get(i).name(), types[i], read.columns().get(i).nullable());
+    }
+    return schema.build();
+  }
+
+  private static final class Profile {
+    final int column;
+    private final WideNumbers numbers;
+    private final ColumnProfile asCsv = new ColumnProfile(false, List.of(), false);
+    private int wholeDigits;
+
+    Profile(int column, WideNumbers numbers) {
+      this.column = column;
+      this.numbers = numbers;
+    }
+
+    void add(Rows rows) {
+      Vector values = rows.column(column).view();
+      StringPool pool = values.pool();
+      for (int row = 0; row < values.size(); row++) {
+        if (!values.isNull(row)) {
+          int start = pool.start(row);
+          int first = pool.bytes()[start] == '-' ? start + 1 : start;
+          int point = start + pool.length(row) - (numbers.scale == 0 ? 0 : numbers.scale + 1);
+          wholeDigits = Math.max(wholeDigits, pool.bytes()[first] == '0' ? 0 : point - first);
+          asCsv.add(new CsvScanner.Value(pool.bytes(), start, pool.length(row), false));
+        }
+      }
+    }
+
+    Type type() {
+      if (wholeDigits + numbers.scale > Type.MAX_PRECISION) {
+        return asCsv.type();
+      }
+      return numbers.isUnsigned ? Type.I64 : Type.decimal(Type.MAX_PRECISION, numbers.scale);
+    }
+  }
+}

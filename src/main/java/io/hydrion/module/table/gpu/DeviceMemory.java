@@ -1,0 +1,204 @@
+package io.hydrion.module.table.gpu;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import com.github.benmanes.caffeine.cache.RemovalCause;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+
+/**
+ * Manages device memory: per-query allocations, and column arrays, which are cached for later
+ * queries until they are evicted or their table is dropped.
+ */
+final class DeviceMemory {
+  /*
+   * Arrays of encoded columns never change, so each array is its own cache key and table changes
+   * need no invalidation. An evicted array is freed only when the query ends, because the query may
+   * still read it.
+   *
+   * Columns of pinned tables have zero weight in the cache, so other columns never evict them.
+   *
+   * A table has thousands of small arrays, so they are allocated and copied in batches. A batch is
+   * dropped whole once a quarter of it is no longer cached, which bounds the waste.
+   */
+
+  /** The share of the device for columns; the rest is for what queries allocate. */
+  private static final double COLUMNS_SHARE = 0.7;
+
+  private static final long UNIT_BYTES = 1024;
+
+  /** One allocation with several arrays. */
+  private static final class Batch {
+    final long address;
+    final long bytes;
+    long droppedBytes;
+
+    Batch(long address, long bytes) {
+      this.address = address;
+      this.bytes = bytes;
+    }
+
+    boolean isSparse() {
+      return droppedBytes > bytes / 4;
+    }
+  }
+
+  private record Buffer(Batch batch, long address, long bytes, boolean isPinned) {
+    int weight() {
+      return isPinned ? 0 : (int) (bytes / UNIT_BYTES) + 1;
+    }
+  }
+
+  private final Device device;
+  private final Cache<Object, Buffer> columns;
+  private final List<Batch> dropped = new ArrayList<>();
+  private final List<Long> ofQuery = new ArrayList<>();
+  private final long columnBytesMax;
+  private long pinnedBytes;
+  private long columnBytes;
+
+  DeviceMemory(Device device) throws DeviceException {
+    this.device = device;
+    columnBytesMax = (long) (device.freeBytes() * COLUMNS_SHARE);
+    columns =
+        Caffeine.newBuilder()
+            .weakKeys()
+            .executor(Runnable::run)
+            .maximumWeight(columnBytesMax / UNIT_BYTES)
+            .weigher((Object array, Buffer buffer) -> buffer.weight())
+            .removalListener(
+                (array, buffer, cause) -> {
+                  if (buffer != null) {
+                    removed(buffer, cause);
+                  }
+                })
+            .build();
+  }
+
+  private void removed(Buffer buffer, RemovalCause cause) {
+    pinnedBytes -= buffer.isPinned ? buffer.bytes : 0;
+    if (cause != RemovalCause.REPLACED && !buffer.batch.isSparse()) {
+      buffer.batch.droppedBytes += buffer.bytes;
+      if (buffer.batch.isSparse()) {
+        dropped.add(buffer.batch);
+      }
+    }
+  }
+
+  /** The memory that cached columns hold. */
+  long columnBytes() {
+    return columnBytes;
+  }
+
+  /**
+   * Copies those of some arrays to the device that are not there yet. The arrays never change.
+   *
+   * @param isPinned whether to exempt them from eviction, up to a limit
+   * @param check called before each batch; may throw
+   * @return the address of each, valid until the query ends; 0 for an empty one
+   */
+  IdentityHashMap<Object, Long> load(List<Object> arrays, boolean isPinned, Runnable check)
+      throws DeviceException {
+    IdentityHashMap<Object, Long> addresses = new IdentityHashMap<>();
+    List<Object> missing = new ArrayList<>();
+    for (Object array : arrays) {
+      Buffer known = columns.getIfPresent(array);
+      if (addresses.put(array, known == null ? 0 : known.address) != null) {
+        continue;
+      }
+      if (known == null && bytes(array) > 0) {
+        missing.add(array);
+      } else if (known != null && known.isPinned != isPinned) {
+        cache(array, known.batch, known.address, isPinned);
+      }
+    }
+    for (int from = 0; from < missing.size(); ) {
+      check.run();
+      int end = from + 1;
+      long bytes = room(missing.get(from));
+      while (end < missing.size() && bytes + room(missing.get(end)) <= Device.BATCH_BYTES) {
+        bytes += room(missing.get(end++));
+      }
+      List<Object> together = missing.subList(from, end);
+      Batch batch = new Batch(device.allocate(bytes), bytes);
+      columnBytes += bytes;
+      device.upload(together, batch.address);
+      long address = batch.address;
+      for (Object array : together) {
+        addresses.put(array, address);
+        cache(array, batch, address, isPinned);
+        address += room(array);
+      }
+      from = end;
+    }
+    return addresses;
+  }
+
+  private void cache(Object array, Batch batch, long address, boolean isWanted) {
+    long bytes = room(array);
+    boolean isPinned = isWanted && pinnedBytes + bytes <= columnBytesMax / 2;
+    pinnedBytes += isPinned ? bytes : 0;
+    columns.put(array, new Buffer(batch, address, bytes, isPinned));
+  }
+
+  private static long room(Object array) {
+    return Device.aligned(bytes(array));
+  }
+
+  /** The size of an array of primitive values. */
+  static long bytes(Object array) {
+    return switch (array) {
+      case byte[] a -> a.length;
+      case char[] a -> 2L * a.length;
+      case int[] a -> 4L * a.length;
+      case float[] a -> 4L * a.length;
+      case long[] a -> 8L * a.length;
+      case double[] a -> 8L * a.length;
+      default -> throw new IllegalArgumentException(array.getClass().toString());
+    };
+  }
+
+  /** Allocates memory that is freed when the query ends. */
+  long allocate(long bytes) throws DeviceException {
+    long address = device.allocate(Math.max(1, bytes));
+    ofQuery.add(address);
+    return address;
+  }
+
+  /** The same, with all bytes 0 or -1. */
+  long filled(long bytes, int value) throws DeviceException {
+    long address = allocate(bytes);
+    device.fill(address, value, Math.max(1, bytes));
+    return address;
+  }
+
+  /** The same, with a copy of an array in it. */
+  long upload(Object array) throws DeviceException {
+    long address = allocate(bytes(array));
+    device.upload(List.of(array), address);
+    return address;
+  }
+
+  /** Frees what the query has allocated, and columns that have been dropped. */
+  void endQuery() throws DeviceException {
+    columns.cleanUp();
+    while (!ofQuery.isEmpty()) {
+      device.free(ofQuery.removeLast());
+    }
+    if (!dropped.isEmpty()) {
+      columns.asMap().values().removeIf(buffer -> buffer.batch.isSparse());
+    }
+    while (!dropped.isEmpty()) {
+      Batch batch = dropped.removeLast();
+      columnBytes -= batch.bytes;
+      device.free(batch.address);
+    }
+  }
+
+  /** Drops all columns. */
+  void clear() throws DeviceException {
+    columns.invalidateAll();
+    endQuery();
+  }
+}

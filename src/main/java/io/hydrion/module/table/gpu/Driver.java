@@ -1,0 +1,70 @@
+package io.hydrion.module.table.gpu;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.module.table.gpu.DeviceException.Kind;
+import io.hydrion.util.DeferredJars;
+import io.hydrion.util.OptionalDependency;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** Loads the CUDA binding on first use, and explains what to install if that fails. */
+final class Driver {
+  /** The system property that names the folder into which gpu/build has compiled. */
+  static final String FOLDER = "hydrion.gpu.folder";
+
+  private static final String NOT_BUILT =
+      "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/tables.md";
+
+  /** The JVM tries to initialize a class only once, so the reason has to be remembered. */
+  @GuardedBy("Driver.class")
+  private static @Nullable String failure;
+
+  private Driver() {}
+
+  /** Opens the first device. */
+  static synchronized Device open() throws DeviceException {
+    DeferredJars.load();
+    if (failure == null) {
+      try {
+        return Cuda.open();
+      } catch (LinkageError e) {
+        failure = explain(e);
+      }
+    }
+    throw new DeviceException(Kind.ABSENT, failure);
+  }
+
+  /** The compiled kernels. */
+  static byte[] kernels() throws DeviceException {
+    String folder = System.getProperty(FOLDER);
+    if (folder == null || !Files.exists(Path.of(folder, "kernels.fatbin"))) {
+      throw new DeviceException(Kind.FAILURE, NOT_BUILT);
+    }
+    try {
+      return Files.readAllBytes(Path.of(folder, "kernels.fatbin"));
+    } catch (IOException e) {
+      throw new DeviceException(Kind.FAILURE, "the kernels can't be read: " + OsErrors.text(e));
+    }
+  }
+
+  private static String explain(LinkageError error) {
+    Throwable cause = error;
+    while (cause.getCause() != null) {
+      cause = cause.getCause();
+    }
+    String message = String.valueOf(cause.getMessage());
+    if (cause instanceof ClassNotFoundException && message.startsWith("org.bytedeco")) {
+      return OptionalDependency.GPU.neededBy("the GPU");
+    }
+    if (message.contains("libcuda.so.1: cannot open")) {
+      return "NVIDIA's driver (libcuda.so.1) is not installed";
+    }
+    if (message.contains("libcudart.so.13: cannot open")) {
+      return NOT_BUILT;
+    }
+    return "the native library of org.bytedeco:cuda can't be loaded: " + message;
+  }
+}

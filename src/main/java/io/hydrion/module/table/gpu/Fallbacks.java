@@ -1,0 +1,71 @@
+package io.hydrion.module.table.gpu;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.module.table.gpu.GpuStatus.Cause;
+import io.hydrion.util.text.Printable;
+import io.hydrion.util.time.Clock;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Counts and logs the queries that fall back to the CPU. Each reason gets one line a minute; the
+ * next line says how many have had none. Thread-safe.
+ */
+final class Fallbacks {
+  static final int LINES_OF_A_MINUTE = 10;
+
+  private static final Logger LOG = LogManager.getLogger(Fallbacks.class);
+  private static final long MINUTE_MILLIS = 60_000;
+
+  private final Clock clock;
+
+  @GuardedBy("this")
+  private final Map<Cause, Long> counts = new EnumMap<>(Cause.class);
+
+  @GuardedBy("this")
+  private final Set<String> logged = new HashSet<>();
+
+  @GuardedBy("this")
+  private long minuteMillis;
+
+  @GuardedBy("this")
+  private long unlogged;
+
+  Fallbacks(Clock clock) {
+    this.clock = clock;
+    for (Cause cause : Cause.values()) {
+      counts.put(cause, 0L);
+    }
+  }
+
+  synchronized void add(UnsupportedException why) {
+    counts.merge(why.fallback(), 1L, Long::sum);
+    long now = clock.monotonicMillis();
+    if (logged.isEmpty() || now - minuteMillis >= MINUTE_MILLIS) {
+      minuteMillis = now;
+      logged.clear();
+    }
+    if (logged.size() == LINES_OF_A_MINUTE || !logged.add(why.getMessage())) {
+      unlogged++;
+      return;
+    }
+    String line =
+        "A query falls back from the GPU to the CPU: "
+            + Printable.line(why.getMessage())
+            + (unlogged == 0 ? "" : " (and " + unlogged + " since the last such line)");
+    unlogged = 0;
+    if (why.fallback() == Cause.UNSUPPORTED || why.fallback() == Cause.BUSY) {
+      LOG.info("{}", line);
+    } else {
+      LOG.warn("{}", line);
+    }
+  }
+
+  synchronized Map<Cause, Long> counts() {
+    return new EnumMap<>(counts);
+  }
+}

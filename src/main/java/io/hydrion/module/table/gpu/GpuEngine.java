@@ -1,0 +1,391 @@
+package io.hydrion.module.table.gpu;
+
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.encoding.Longs;
+import io.hydrion.module.table.encoding.Packer;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.gpu.GpuStatus.Cause;
+import io.hydrion.module.table.gpu.GpuStatus.State;
+import io.hydrion.module.table.gpu.SharedDevice.Task;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Optimizer;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import io.hydrion.module.table.plan.Plan.Distinct;
+import io.hydrion.module.table.plan.Plan.Filter;
+import io.hydrion.module.table.plan.Plan.Join;
+import io.hydrion.module.table.plan.Plan.Limit;
+import io.hydrion.module.table.plan.Plan.Project;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.Plan.Union;
+import io.hydrion.module.table.plan.Plan.Window;
+import io.hydrion.util.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes plans with a GPU if one is available. The GPU filters, joins, projects, groups and sorts
+ * the rows of large tables. Its result replaces that part of the plan, and the CPU engine does the
+ * rest. The device is detected and tested when a query could first use it. Thread-safe.
+ */
+public final class GpuEngine implements AutoCloseable {
+  /** Where a query should run. */
+  public enum Choice {
+    /** On the device when a table is large or pinned, and the device is free. */
+    AUTO,
+    /** Fails if the query can't run on the device. */
+    GPU,
+    CPU
+  }
+
+  /** Smaller tables are faster on the CPU: a launch alone takes as long as this many rows. */
+  private static final long ROWS_MIN = 1_000_000;
+
+  private final SharedDevice device;
+  private final Fallbacks fallbacks;
+  private final LongAdder queries = new LongAdder();
+
+  /** Whether the last work that was given to the device did not fit into its memory. */
+  private volatile boolean wasOutOfMemory;
+
+  public GpuEngine(Clock clock) {
+    device = new SharedDevice(clock);
+    fallbacks = new Fallbacks(clock);
+  }
+
+  public GpuStatus status() {
+    return device.status(queries.sum(), fallbacks.counts());
+  }
+
+  /**
+   * Computes a plan's rows.
+   *
+   * @throws TableException as {@link CpuEngine#execute} does, and when {@link Choice#GPU} is
+   *     requested but not possible
+   */
+  public Result execute(Plan plan, Query query, Choice choice) {
+    if (!isWanted(plan, choice)) {
+      return CpuEngine.execute(plan, query);
+    }
+    Attempt attempt = new Attempt(query, choice, false);
+    Plan rest = attempt.start(Optimizer.optimize(plan));
+    if (!attempt.done.isEmpty()) {
+      queries.increment();
+    } else if (choice == Choice.GPU) {
+      throw TableException.invalid("DEVICE GPU: %s", attempt.reason());
+    }
+    // Without a device, the CPU is no fallback.
+    if (attempt.refusal != null && device.state() != State.ABSENT) {
+      fallbacks.add(attempt.refusal);
+    }
+    Result rows = attempt.whole == null ? CpuEngine.execute(rest, query) : attempt.whole;
+    return new Result(plan.fields(), rows.pages());
+  }
+
+  /** Explains where a plan would run, and why. */
+  public String explain(Plan plan, Query query, Choice choice) {
+    if (choice == Choice.CPU) {
+      return "CPU, as wanted";
+    }
+    if (!isWanted(plan, choice)) {
+      return device.state() == State.ABSENT
+          ? "CPU: " + device.refusal().getMessage()
+          : "CPU: no table has " + ROWS_MIN + " rows";
+    }
+    Attempt attempt = new Attempt(query, choice, true);
+    Plan unused = attempt.start(Optimizer.optimize(plan));
+    if (attempt.done.isEmpty()) {
+      return "CPU: " + attempt.reason();
+    }
+    return String.join(", ", attempt.done)
+        + (wasOutOfMemory
+            ? "; the last query ran out of device memory, in which case AUTO uses the CPU"
+            : "");
+  }
+
+  /** Packs and unpacks integers on the device. Its methods fail as {@link Choice#GPU} does. */
+  public Packer packer(Query query) {
+    return new Packer() {
+      @Override
+      public Longs pack(long[] values, boolean isDelta, long start) {
+        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).pack(values));
+      }
+
+      @Override
+      public long[] unpack(Longs packed, boolean isDelta, long start) {
+        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).unpack(packed));
+      }
+    };
+  }
+
+  private <T> T require(Query query, Task<T> task) {
+    try {
+      return device.run(query, true, task);
+    } catch (UnsupportedException e) {
+      throw TableException.invalid("DEVICE GPU: %s", e.getMessage());
+    }
+  }
+
+  private boolean isWanted(Plan plan, Choice choice) {
+    return choice == Choice.GPU
+        || (choice == Choice.AUTO && device.state() != State.ABSENT && hasTableForDevice(plan));
+  }
+
+  private static boolean hasTableForDevice(Plan plan) {
+    return plan instanceof Scan scan
+        ? isForDevice(scan.table())
+        : plan.inputs().stream().anyMatch(GpuEngine::hasTableForDevice);
+  }
+
+  private static boolean isForDevice(Table table) {
+    return table.isPinned() || table.snapshot().rows() >= ROWS_MIN;
+  }
+
+  /** Releases the device. Queries must have ended. */
+  @Override
+  public void close() {
+    device.close();
+  }
+
+  /** An attempt to run parts of a plan on the device, and its result. */
+  private final class Attempt {
+    private final Query query;
+    private final Choice choice;
+    private final boolean isDryRun;
+    private final List<String> done = new ArrayList<>();
+
+    /** Why the first part that was meant for the device is left to the CPU. */
+    private @Nullable UnsupportedException refusal;
+
+    /** The plan's rows, if the device has computed all of them. */
+    private @Nullable Result whole;
+
+    /**
+     * @param isDryRun whether the parts are only prepared, as if the build sides of joins had no
+     *     rows
+     */
+    Attempt(Query query, Choice choice, boolean isDryRun) {
+      this.query = query;
+      this.choice = choice;
+      this.isDryRun = isDryRun;
+    }
+
+    String reason() {
+      return refusal == null ? "the device has nothing to do in this plan" : refusal.getMessage();
+    }
+
+    /** Runs what it can of a whole plan on the device, and returns the rest. */
+    Plan start(Plan plan) {
+      if (Pipeline.isPipeline(plan)) {
+        // The result holds all these rows anyway. Below other operators, the CPU streams them.
+        Plan rest = choice == Choice.GPU || isSelective(plan) ? offload(plan, this::select) : null;
+        return rest != null ? rest : replace(plan);
+      }
+      if (choice == Choice.GPU
+          && plan instanceof Limit limit
+          && Pipeline.isPipeline(limit.input())) {
+        Plan rows = offload(limit.input(), this::filter);
+        return new Limit(
+            rows != null ? rows : replace(limit.input()), limit.offset(), limit.count());
+      }
+      return replace(plan);
+    }
+
+    /**
+     * Whether a pipeline has conditions or joins, and no index or bounds spare most of its work.
+     */
+    private static boolean isSelective(Plan plan) {
+      Scan scan = Pipeline.scan(plan);
+      return (Pipeline.hasJoin(plan) || hasFilter(plan))
+          && CpuEngine.rowsToScan(scan) >= Math.min(ROWS_MIN, scan.table().snapshot().rows());
+    }
+
+    private static boolean hasFilter(Plan plan) {
+      return !Pipeline.scan(plan).filter().equals(Expressions.TRUE);
+    }
+
+    /** Replaces the parts of a plan that the device computes with their results. */
+    Plan replace(Plan plan) {
+      return switch (plan) {
+        case Filter filter -> new Filter(replace(filter.input()), filter.condition());
+        case Project project ->
+            new Project(replace(project.input()), project.expressions(), project.names());
+        case Join join ->
+            new Join(
+                replace(join.left()),
+                replace(join.right()),
+                join.kind(),
+                join.leftKeys(),
+                join.rightKeys(),
+                join.condition());
+        case Aggregate aggregate -> {
+          Plan groups = group(aggregate);
+          yield groups != null
+              ? groups
+              : new Aggregate(
+                  replace(aggregate.input()),
+                  aggregate.keys(),
+                  aggregate.calls(),
+                  aggregate.names());
+        }
+        case Distinct distinct -> {
+          List<String> names = distinct.fields().stream().map(Field::name).toList();
+          Plan input = distinct.input();
+          Plan groups = group(new Aggregate(input, input.columns(), List.of(), names));
+          yield groups != null ? groups : new Distinct(replace(input));
+        }
+        case Window window ->
+            new Window(
+                replace(window.input()),
+                window.partition(),
+                window.order(),
+                window.calls(),
+                window.names());
+        case Sort sort -> {
+          Plan sorted = sort(sort, 0, Long.MAX_VALUE);
+          yield sorted != null ? sorted : sortOnCpu(sort);
+        }
+        case Limit limit when limit.input() instanceof Sort sort -> {
+          Plan sorted = sort(sort, limit.offset(), limit.count());
+          yield sorted != null ? sorted : new Limit(sortOnCpu(sort), limit.offset(), limit.count());
+        }
+        case Limit limit -> new Limit(replace(limit.input()), limit.offset(), limit.count());
+        case Union union -> new Union(union.inputs().stream().map(this::replace).toList());
+        default -> plan;
+      };
+    }
+
+    /**
+     * Gives an operator to the device.
+     *
+     * @return a plan for its rows, or null if it stays on the CPU
+     */
+    private @Nullable Plan offload(Plan input, Operator operator) {
+      if (!Pipeline.isPipeline(input)
+          || (choice == Choice.AUTO && !isForDevice(Pipeline.scan(input).table()))) {
+        return null;
+      }
+      long heapBytes = query.memory().used();
+      UnsupportedException why;
+      try {
+        device.prepare(query, choice == Choice.GPU);
+        return operator.run(input);
+      } catch (UnsupportedException e) {
+        why = e;
+      } catch (TableException e) {
+        if (e.reason() != TableException.Reason.MEMORY || choice == Choice.GPU) {
+          throw e;
+        }
+        why = new UnsupportedException(Cause.MEMORY, "the heap has no room for the device's rows");
+      }
+      query.memory().free(query.memory().used() - heapBytes);
+      refusal = refusal == null ? why : refusal;
+      return null;
+    }
+
+    private <T> T run(Task<T> task) throws UnsupportedException {
+      try {
+        T result = device.run(query, choice == Choice.GPU, task);
+        wasOutOfMemory = false;
+        return result;
+      } catch (UnsupportedException e) {
+        if (e.fallback() == Cause.MEMORY) {
+          wasOutOfMemory = true;
+        }
+        throw e;
+      }
+    }
+
+    private Plan succeeded(String part, Plan input, Plan rows) {
+      done.add("GPU (" + device.name() + "): " + part + " of " + Pipeline.scan(input).name());
+      return rows;
+    }
+
+    private @Nullable Plan group(Aggregate plan) {
+      return offload(
+          plan.input(),
+          input -> {
+            Aggregation groups = compile(input, pipeline -> new Aggregation(plan, pipeline));
+            Plan rows =
+                isDryRun
+                    ? plan
+                    : new Scan("groups", run((gpu, memory) -> groups.run(gpu, memory, query)));
+            return succeeded("groups", input, rows);
+          });
+    }
+
+    private Plan sortOnCpu(Sort sort) {
+      return new Sort(replace(sort.input()), sort.keys());
+    }
+
+    private @Nullable Plan sort(Sort sort, long offset, long count) {
+      return offload(sort.input(), input -> succeeded("sort", input, fetch(sort, offset, count)));
+    }
+
+    private Plan filter(Plan input) throws UnsupportedException {
+      return succeeded("filter", input, fetch(new Sort(input, List.of()), 0, Long.MAX_VALUE));
+    }
+
+    private Plan fetch(Sort sort, long offset, long count) throws UnsupportedException {
+      if (Pipeline.hasJoin(sort.input())) {
+        throw new UnsupportedException("a sort or a limit of joined rows");
+      }
+      SortedRows rows = compile(sort.input(), pipeline -> new SortedRows(sort, pipeline));
+      return isDryRun
+          ? sort
+          : rows.fetch(run((gpu, memory) -> rows.run(gpu, memory, offset, count, query)), query);
+    }
+
+    /**
+     * Computes all columns on the device, or only which rows are left. The CPU copies strings
+     * faster than it could number them for the device.
+     */
+    private Plan select(Plan plan) throws UnsupportedException {
+      boolean isFilter = !Pipeline.hasJoin(plan) && hasFilter(plan);
+      if (isFilter
+          && plan.fields().stream().anyMatch(f -> f.type().storage() == Type.Storage.BYTES)) {
+        return filter(plan);
+      }
+      Projection projection;
+      try {
+        projection = compile(plan, pipeline -> new Projection(plan, pipeline));
+      } catch (UnsupportedException e) {
+        if (!isFilter) {
+          throw e;
+        }
+        return filter(plan);
+      }
+      if (!isDryRun) {
+        whole = run((gpu, memory) -> projection.run(gpu, memory, query));
+      }
+      return succeeded("rows", plan, plan);
+    }
+
+    /** Detects unsupported plans before it computes the build sides of their joins. */
+    private <T> T compile(Plan plan, Compiler<T> compiler) throws UnsupportedException {
+      T dry =
+          compiler.compile(
+              Pipeline.of(plan, right -> new Result(right.fields(), List.of()), query.memory()));
+      return isDryRun || !Pipeline.hasJoin(plan)
+          ? dry
+          : compiler.compile(
+              Pipeline.of(plan, right -> CpuEngine.execute(right, query), query.memory()));
+    }
+  }
+
+  private interface Operator {
+    Plan run(Plan input) throws UnsupportedException;
+  }
+
+  private interface Compiler<T> {
+    T compile(Pipeline pipeline) throws UnsupportedException;
+  }
+}

@@ -1,0 +1,233 @@
+package io.hydrion.module.table.gpu;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.gpu.DeviceException.Kind;
+import io.hydrion.module.table.gpu.GpuStatus.Cause;
+import io.hydrion.module.table.gpu.GpuStatus.State;
+import io.hydrion.util.time.Clock;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The device that queries take turns on. It is opened on first use, used only once it has passed
+ * the {@link SelfTest}, and given up on its first failure. Thread-safe.
+ */
+final class SharedDevice implements AutoCloseable {
+  /** Something that is done with the device. */
+  interface Task<T> {
+    T run(Device device, DeviceMemory memory) throws DeviceException, UnsupportedException;
+  }
+
+  private static final Logger LOG = LogManager.getLogger(SharedDevice.class);
+  private static final long WAIT_MS = 10;
+
+  /** How long a self-test that lacked memory is put off. */
+  private static final long RETRY_MILLIS = 60_000;
+
+  private record Health(State state, String reason) {}
+
+  private final Clock clock;
+  private final ReentrantLock lock = new ReentrantLock(true);
+
+  @GuardedBy("lock")
+  private @Nullable Device device;
+
+  @GuardedBy("lock")
+  private @Nullable DeviceMemory memory;
+
+  @GuardedBy("lock")
+  private long retryMillis = Long.MIN_VALUE;
+
+  private volatile Health health = new Health(State.UNTESTED, "no query has needed it yet");
+  private volatile String name = "";
+  private volatile long columnBytes;
+
+  SharedDevice(Clock clock) {
+    this.clock = clock;
+  }
+
+  State state() {
+    return health.state;
+  }
+
+  String name() {
+    return name;
+  }
+
+  GpuStatus status(long queries, Map<Cause, Long> fallbacks) {
+    Health now = health;
+    return new GpuStatus(now.state, name, now.reason, queries, fallbacks, columnBytes);
+  }
+
+  /** Why the device is not ready. */
+  UnsupportedException refusal() {
+    Health now = health;
+    return new UnsupportedException(
+        now.state == State.UNTESTED ? Cause.MEMORY : Cause.FAILURE, "no GPU: " + now.reason);
+  }
+
+  /**
+   * Returns if the device is ready, after its self-test if need be.
+   *
+   * @param waits whether to wait while another query has the device
+   */
+  void prepare(Query query, boolean waits) throws UnsupportedException {
+    if (state() == State.UNTESTED) {
+      acquire(query, waits);
+      try {
+        if (state() == State.UNTESTED && clock.monotonicMillis() >= retryMillis) {
+          open(query);
+        }
+      } finally {
+        lock.unlock();
+      }
+    }
+    if (state() != State.READY) {
+      throw refusal();
+    }
+  }
+
+  /** The self-test counts as the query's memory, but outlasts its timeout: others need it too. */
+  @GuardedBy("lock")
+  private void open(Query query) {
+    MemoryTracker heap = MemoryTracker.of(query.memory());
+    try {
+      Device opened = Driver.open();
+      device = opened;
+      name = opened.name();
+      SelfTest.run(opened, heap, passed -> {});
+      memory = new DeviceMemory(opened);
+      health = new Health(State.READY, "");
+      LOG.info("The GPU ({}) has passed its self-test", name);
+    } catch (DeviceException e) {
+      if (e.kind() == Kind.MEMORY) {
+        putOff(e.getMessage());
+      } else {
+        lose(e);
+      }
+    } catch (TableException e) {
+      putOff("the self-test lacks memory");
+    } finally {
+      heap.releaseAll();
+      if (state() != State.READY) {
+        release();
+      }
+    }
+  }
+
+  @GuardedBy("lock")
+  private void putOff(String reason) {
+    health = new Health(State.UNTESTED, reason);
+    retryMillis = clock.monotonicMillis() + RETRY_MILLIS;
+  }
+
+  /** Runs a task when no other query has the device. */
+  <T> T run(Query query, boolean waits, Task<T> task) throws UnsupportedException {
+    prepare(query, waits);
+    acquire(query, waits);
+    try {
+      if (state() != State.READY) {
+        throw refusal();
+      }
+      return run(Objects.requireNonNull(device), Objects.requireNonNull(memory), task);
+    } catch (DeviceException e) {
+      if (e.kind() == Kind.MEMORY) {
+        throw new UnsupportedException(Cause.MEMORY, e.getMessage());
+      }
+      lose(e);
+      throw refusal();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private <T> T run(Device device, DeviceMemory memory, Task<T> task)
+      throws DeviceException, UnsupportedException {
+    try {
+      return task.run(device, memory);
+    } catch (DeviceException e) {
+      if (e.kind() != Kind.MEMORY) {
+        throw e;
+      }
+      // Evicting the columns cached by other queries may free enough memory.
+      memory.clear();
+      return task.run(device, memory);
+    } finally {
+      memory.endQuery();
+      columnBytes = memory.columnBytes();
+    }
+  }
+
+  private void acquire(Query query, boolean waits) throws UnsupportedException {
+    try {
+      while (!lock.tryLock(waits ? WAIT_MS : 0, TimeUnit.MILLISECONDS)) {
+        if (!waits) {
+          throw new UnsupportedException(Cause.BUSY, "the device is busy");
+        }
+        query.check();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      query.cancel();
+      query.check();
+    }
+  }
+
+  /** A device that fails is not used again: after some errors nothing on it can be relied on. */
+  @GuardedBy("lock")
+  private void lose(DeviceException e) {
+    if (e.kind() == Kind.ABSENT) {
+      health = new Health(State.ABSENT, e.getMessage());
+      LOG.info("Queries run on the CPU. There is no GPU: {}", e.getMessage());
+    } else {
+      health = new Health(State.FAILED, e.getMessage());
+      LOG.error(
+          "The GPU is turned off until the next start, and queries run on the CPU: {}."
+              + " Run 'hydrion gpu check'.",
+          e.getMessage());
+    }
+    release();
+  }
+
+  @GuardedBy("lock")
+  private void release() {
+    if (device != null) {
+      device.close();
+    }
+    device = null;
+    memory = null;
+    columnBytes = 0;
+  }
+
+  /** Releases the device. Queries must have ended. */
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      health = new Health(State.ABSENT, "the engine is closed");
+      freeColumns();
+      release();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @GuardedBy("lock")
+  private void freeColumns() {
+    try {
+      if (memory != null) {
+        memory.clear();
+      }
+    } catch (DeviceException e) {
+      LOG.warn("The GPU's memory can't be freed: {}", e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,118 @@
+package io.hydrion.module.table.gpu;
+
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.gpu.Program.Operation;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.SortKey;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Filters the rows of a table, and sorts them if there are keys. The device returns only their
+ * numbers; the CPU engine then fetches their values.
+ */
+final class SortedRows {
+  private static final int GROUP_WORDS = RowGroup.ROWS / Long.SIZE;
+
+  private final Sort sort;
+  private final Pipeline pipeline;
+  private final Program program;
+  private final long keys;
+  private final int words;
+
+  SortedRows(Sort sort, Pipeline pipeline) throws UnsupportedException {
+    this.sort = sort;
+    this.pipeline = pipeline;
+    boolean fits = !sort.fields().isEmpty() && sort.fields().size() <= Schema.COLUMNS_MAX;
+    if (!fits && !sort.keys().isEmpty()) {
+      throw new UnsupportedException("a sort of %d columns", sort.fields().size());
+    }
+    words = (int) (pipeline.rowNumbers() / Long.SIZE);
+    program = new Program(pipeline, pipeline.rows());
+    pipeline.compile(program);
+    List<SortKey> by = new ArrayList<>();
+    for (SortKey key : sort.keys()) {
+      by.add(new SortKey(pipeline.resolve(key.value()), key.descending(), key.nullsFirst()));
+    }
+    if (by.isEmpty()) {
+      program.emit(Operation.CONSTANT, 0, 0);
+    }
+    keys = program.sortKey(by);
+    program.emit(Operation.EMIT, 0, 0);
+  }
+
+  /** The numbers of a range of the sorted rows. */
+  int[] run(Device device, DeviceMemory memory, long offset, long count, Query query)
+      throws DeviceException, UnsupportedException {
+    Pass pass = new Pass(device, memory, pipeline, program, query);
+    Pass.Emitted all = pass.emit(pipeline.rows(), 0);
+    int size = (int) Math.clamp(all.size() - offset, 0, count);
+    if (size == 0) {
+      return new int[0];
+    }
+    query.memory().take(8L * size);
+    // Downloads are made of longs, each of which holds two numbers.
+    long[] pairs = new long[(size + 1) / 2];
+    device.download(pass.sort(all, keys - 1) + Integer.BYTES * offset, pairs);
+    int[] rows = new int[size];
+    Arrays.setAll(rows, i -> (int) (pairs[i / 2] >>> (Integer.SIZE * (i % 2))));
+    return rows;
+  }
+
+  /**
+   * A plan that returns the rows with these numbers: in this order, or without keys in that of the
+   * table. Overwrites the numbers.
+   */
+  Plan fetch(int[] rows, Query query) {
+    query.memory().take(20L * words);
+    long[] wanted = new long[words];
+    for (int row : rows) {
+      wanted[row / Long.SIZE] |= 1L << row;
+    }
+    int[] before = new int[words + 1];
+    for (int i = 0; i < words; i++) {
+      before[i + 1] = before[i] + Long.bitCount(wanted[i]);
+    }
+    Plan stored = Pipeline.withScan(sort.input(), scanOf(wanted, before));
+    if (sort.keys().isEmpty()) {
+      return stored;
+    }
+    // Encoded columns are read fastest in stored order, so each number becomes a position in that
+    // order.
+    for (int i = 0; i < rows.length; i++) {
+      int word = rows[i] / Long.SIZE;
+      rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));
+    }
+    ResultTableBuilder sorted = new ResultTableBuilder(sort.fields(), query.memory());
+    CpuEngine.executeInOrder(stored, rows, query).pages().forEach(sorted::add);
+    return new Scan("sorted", sorted.build());
+  }
+
+  /**
+   * Scans only the rows that are set in a bitmap.
+   *
+   * @param before for each word of the bitmap, how many bits are set in the words before it
+   */
+  private Scan scanOf(long[] wanted, int[] before) {
+    List<RowGroup> groups = new ArrayList<>();
+    for (int i = 0; i < pipeline.rowGroups().size(); i++) {
+      int first = i * GROUP_WORDS;
+      int live = before[first + GROUP_WORDS] - before[first];
+      if (live > 0) {
+        long[] others = new long[GROUP_WORDS];
+        Arrays.setAll(others, word -> ~wanted[first + word]);
+        groups.add(pipeline.rowGroups().get(i).withDeleted(others, live));
+      }
+    }
+    Scan scan = pipeline.scan();
+    return new Scan(scan.name(), Table.of(new TableSnapshot(scan.schema(), groups)));
+  }
+}

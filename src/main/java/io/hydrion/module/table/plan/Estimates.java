@@ -1,0 +1,243 @@
+package io.hydrion.module.table.plan;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Batch;
+import io.hydrion.module.table.expression.Evaluator;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Compare;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import io.hydrion.module.table.plan.Plan.Distinct;
+import io.hydrion.module.table.plan.Plan.Filter;
+import io.hydrion.module.table.plan.Plan.Join;
+import io.hydrion.module.table.plan.Plan.Limit;
+import io.hydrion.module.table.plan.Plan.Project;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.Plan.Union;
+import io.hydrion.module.table.plan.Plan.Window;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import it.unimi.dsi.fastutil.longs.LongList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** Estimates the sizes of plans from samples of their tables. For one query and one thread. */
+public final class Estimates {
+  /** A sample has this many runs of adjacent rows, spread evenly over the table. */
+  private static final int RUNS = 16;
+
+  private static final int RUN_ROWS = 128;
+  private static final int SAMPLE_BYTES_MAX = 16 << 20;
+
+  private final IdentityHashMap<Plan, Double> rows = new IdentityHashMap<>();
+  private final IdentityHashMap<Scan, Map<Integer, Double>> domains = new IdentityHashMap<>();
+
+  double rows(Plan plan) {
+    Double known = rows.get(plan);
+    if (known == null) {
+      known = estimate(plan);
+      rows.put(plan, known);
+    }
+    return known;
+  }
+
+  private double estimate(Plan plan) {
+    return switch (plan) {
+      case Scan scan -> scan.table().snapshot().rows() * selectivity(scan);
+      case Filter filter -> rows(filter.input()) * selectivity(filter.condition());
+      case Project project -> rows(project.input());
+      case Join join ->
+          switch (join.kind()) {
+            case INNER -> matches(join);
+            case LEFT -> Math.max(rows(join.left()), matches(join));
+            case SEMI -> Math.min(rows(join.left()), matches(join));
+            case ANTI -> rows(join.left()) / 2;
+          };
+      case Aggregate a -> Math.max(1, Math.min(rows(a.input()), domain(a.input(), a.keys())));
+      case Window window -> rows(window.input());
+      case Sort sort -> rows(sort.input());
+      case Limit limit -> Math.min((double) limit.count(), rows(limit.input()));
+      case Union union -> union.inputs().stream().mapToDouble(this::rows).sum();
+      case Distinct distinct -> rows(distinct.input()) / 2;
+    };
+  }
+
+  /** Assumes that one side's keys refer to the other's, so that both share the smaller domain. */
+  private double matches(Join join) {
+    double keys =
+        Math.min(domain(join.left(), join.leftKeys()), domain(join.right(), join.rightKeys()));
+    return rows(join.left()) * rows(join.right()) / keys * selectivity(join.condition());
+  }
+
+  /** How many different combinations of values the keys have before any filter; at least 1. */
+  double domain(Plan plan, List<Expression> keys) {
+    return domain(plan, columns(keys));
+  }
+
+  private static Set<Integer> columns(List<Expression> expressions) {
+    Set<Integer> columns = new HashSet<>();
+    expressions.forEach(expression -> columns.addAll(Rewriter.inputs(expression)));
+    return columns;
+  }
+
+  private double domain(Plan plan, Set<Integer> columns) {
+    if (columns.isEmpty()) {
+      return 1;
+    }
+    int last = Collections.max(columns);
+    return switch (plan) {
+      case Scan scan -> {
+        Map<Integer, Double> known = domains.computeIfAbsent(scan, unused -> new HashMap<>());
+        double product = 1;
+        for (int column : columns) {
+          product *= known.computeIfAbsent(column, unused -> sampleDomain(scan, column));
+        }
+        yield Math.max(1, Math.min(product, (double) scan.table().snapshot().rows()));
+      }
+      case Project p -> domain(p.input(), columns.stream().map(p.expressions()::get).toList());
+      case Aggregate a when last < a.keys().size() ->
+          domain(a.input(), columns.stream().map(a.keys()::get).toList());
+      case Join join -> {
+        int width = join.left().fields().size();
+        Set<Integer> left = new HashSet<>();
+        Set<Integer> right = new HashSet<>();
+        for (int column : columns) {
+          if (column < width) {
+            left.add(column);
+          } else {
+            right.add(column - width);
+          }
+        }
+        yield domain(join.left(), left) * domain(join.right(), right);
+      }
+      case Filter filter -> domain(filter.input(), columns);
+      case Sort sort -> domain(sort.input(), columns);
+      case Limit limit -> domain(limit.input(), columns);
+      case Distinct distinct -> domain(distinct.input(), columns);
+      case Aggregate aggregate -> Math.max(1, rows(plan));
+      case Window window -> Math.max(1, rows(plan));
+      case Union union -> Math.max(1, rows(plan));
+    };
+  }
+
+  /**
+   * A column has no more values than its range holds, or than it has changes from row to row. If
+   * values recur within the sample, the sample has seen most of them.
+   */
+  private static double sampleDomain(Scan scan, int column) {
+    LongList values = new LongArrayList();
+    sample(
+        scan,
+        batch -> {
+          Vector run = batch.column(column);
+          for (int i = 0; i < run.size(); i++) {
+            if (!run.isNull(i)) {
+              values.add(
+                  switch (run.type().storage()) {
+                    case LONG -> run.longs()[i];
+                    case DOUBLE -> Double.doubleToLongBits(run.doubles()[i]);
+                    case BYTES -> run.pool().hash(run.entry(i), 0);
+                  });
+            }
+          }
+        });
+    if (values.isEmpty()) {
+      return 1;
+    }
+    double changes = 1;
+    for (int i = 1; i < values.size(); i++) {
+      changes += values.getLong(i) == values.getLong(i - 1) ? 0 : 1;
+    }
+    long[] sorted = values.toLongArray();
+    Arrays.sort(sorted);
+    int distinct = 1;
+    for (int i = 1; i < sorted.length; i++) {
+      distinct += sorted[i] == sorted[i - 1] ? 0 : 1;
+    }
+    double range = (double) sorted[sorted.length - 1] - sorted[0] + 1;
+    return distinct < changes / 2
+        ? distinct
+        : Math.min(range, scan.table().snapshot().rows() * changes / sorted.length);
+  }
+
+  private static double selectivity(Scan scan) {
+    double guess = selectivity(scan.filter());
+    if (guess == 1) {
+      return guess;
+    }
+    LongSummaryStatistics seen = new LongSummaryStatistics();
+    LongSummaryStatistics kept = new LongSummaryStatistics();
+    sample(
+        scan,
+        batch -> {
+          kept.accept(Evaluator.of(scan.filter()).select(batch, batch.scratch().ints()));
+          seen.accept(batch.size());
+        });
+    return seen.getSum() == 0 ? guess : Math.max(0.5, (double) kept.getSum()) / seen.getSum();
+  }
+
+  /** Without a sample, a condition keeps a fifth of the rows, and an equality a twentieth. */
+  private static double selectivity(Expression condition) {
+    double share = 1;
+    for (Expression term : Rewriter.terms(condition)) {
+      boolean isEquality = term instanceof Compare c && c.comparison() == Comparison.EQUAL;
+      share *= term.equals(Expressions.TRUE) ? 1 : isEquality ? 0.05 : 0.2;
+    }
+    return share;
+  }
+
+  private static void sample(Scan scan, Consumer<Batch> to) {
+    TableSnapshot snapshot = scan.table().snapshot();
+    if (snapshot.schema().version() != scan.schema().version()) {
+      return;
+    }
+    long batches =
+        snapshot.groups().stream()
+            .mapToLong(group -> Math.ceilDiv(group.size(), Scratch.ROWS))
+            .sum();
+    int runRows = Math.clamp(RUNS * RUN_ROWS / Math.max(1, batches), RUN_ROWS, Scratch.ROWS);
+    Scratch scratch = new Scratch(new MemoryTracker(SAMPLE_BYTES_MAX));
+    long batch = 0;
+    int run = 0;
+    try {
+      for (RowGroup group : snapshot.groups()) {
+        for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+          if (batch++ >= run * (batches - 1) / (RUNS - 1)) {
+            Scratch.Mark mark = scratch.mark();
+            to.accept(read(scan, group, from, Math.min(runRows, group.size() - from), scratch));
+            scratch.release(mark);
+            run++;
+          }
+        }
+      }
+    } catch (TableException ignored) {
+      // The sample ends here. The query itself fails only if it needs the same row.
+    }
+  }
+
+  private static Batch read(Scan scan, RowGroup group, int from, int n, Scratch scratch) {
+    List<Column> columns = scan.schema().columns();
+    return new Batch(n, columns.size(), scratch) {
+      @Override
+      protected Vector load(int column) {
+        return group.read(columns.get(column), from, n, scratch());
+      }
+    };
+  }
+}

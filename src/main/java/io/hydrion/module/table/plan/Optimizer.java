@@ -1,0 +1,213 @@
+package io.hydrion.module.table.plan;
+
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Compare;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.plan.Plan.Aggregate;
+import io.hydrion.module.table.plan.Plan.Distinct;
+import io.hydrion.module.table.plan.Plan.Filter;
+import io.hydrion.module.table.plan.Plan.Join;
+import io.hydrion.module.table.plan.Plan.JoinKind;
+import io.hydrion.module.table.plan.Plan.Limit;
+import io.hydrion.module.table.plan.Plan.Project;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.plan.Plan.Sort;
+import io.hydrion.module.table.plan.Plan.Union;
+import io.hydrion.module.table.plan.Plan.Window;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Rewrites a plan into a cheaper equivalent: it folds constants, pushes conditions down, turns
+ * equalities into join keys, orders inner joins by size, and prunes unused columns.
+ */
+public final class Optimizer {
+  /** The maximum growth of conditions, in operations, when they are pushed below a projection. */
+  private static final int PUSHED_MAX = 1000;
+
+  private final Estimates estimates = new Estimates();
+
+  private Optimizer() {}
+
+  public static Plan optimize(Plan plan) {
+    return ColumnPruner.prune(new Optimizer().push(plan, List.of()));
+  }
+
+  /** Applies conditions to a plan, pushing them as far down as possible. */
+  private Plan push(Plan plan, List<Expression> conditions) {
+    return switch (plan) {
+      case Scan scan -> {
+        List<Expression> all = terms(scan.filter());
+        all.addAll(conditions);
+        all.removeIf(term -> isImpliedBySchema(term, scan));
+        yield new Scan(scan.name(), scan.table(), scan.schema(), Expressions.and(all));
+      }
+      case Filter filter -> {
+        // The filter's own terms come first: later ones may rely on them.
+        List<Expression> all = terms(filter.condition());
+        all.addAll(conditions);
+        yield push(filter.input(), all);
+      }
+      case Project project -> {
+        List<Expression> columns = project.expressions().stream().map(Rewriter::fold).toList();
+        if (!staySmall(conditions, columns)) {
+          Plan input = push(project.input(), List.of());
+          yield filter(new Project(input, columns, project.names()), conditions);
+        }
+        List<Expression> below =
+            conditions.stream().map(c -> Rewriter.fold(Rewriter.substitute(c, columns))).toList();
+        yield new Project(push(project.input(), below), columns, project.names());
+      }
+      case Join join when join.kind() == JoinKind.INNER ->
+          JoinOrder.optimize(join, conditions, estimates, this::push);
+      case Join join -> push(join, conditions);
+      case Aggregate aggregate -> push(aggregate, conditions);
+      case Window window -> push(window, conditions);
+      case Sort sort -> new Sort(push(sort.input(), conditions), sort.keys());
+      case Union union ->
+          new Union(union.inputs().stream().map(input -> push(input, conditions)).toList());
+      case Distinct distinct -> new Distinct(push(distinct.input(), conditions));
+      case Limit limit ->
+          filter(
+              new Limit(push(limit.input(), List.of()), limit.offset(), limit.count()), conditions);
+    };
+  }
+
+  /**
+   * Whether conditions stay small when expressions take the place of their columns. One that names
+   * a column twice would double with each projection that it passes.
+   */
+  private static boolean staySmall(List<Expression> conditions, List<Expression> columns) {
+    long size = 0;
+    for (Expression condition : conditions) {
+      for (int column : Rewriter.inputs(condition)) {
+        size += Rewriter.size(columns.get(column));
+      }
+    }
+    return size <= PUSHED_MAX;
+  }
+
+  private static List<Expression> terms(Expression condition) {
+    return new ArrayList<>(Rewriter.terms(Rewriter.fold(condition)));
+  }
+
+  private static boolean isImpliedBySchema(Expression term, Scan scan) {
+    return term instanceof Expression.Not not
+        && not.term() instanceof Expression.IsNull test
+        && test.value() instanceof Input input
+        && !scan.schema().columns().get(input.column()).nullable();
+  }
+
+  private static Plan filter(Plan plan, List<Expression> conditions) {
+    return conditions.isEmpty() ? plan : new Filter(plan, Expressions.and(conditions));
+  }
+
+  /** Conditions on keys hold for all rows of a group or for none. */
+  private Plan push(Aggregate aggregate, List<Expression> conditions) {
+    int keys = aggregate.keys().size();
+    List<Expression> below = new ArrayList<>();
+    List<Expression> above = new ArrayList<>();
+    for (Expression condition : conditions) {
+      boolean onKeys =
+          keys > 0
+              && Rewriter.inputs(condition).intStream().allMatch(column -> column < keys)
+              && staySmall(List.of(condition), aggregate.keys());
+      if (onKeys) {
+        below.add(Rewriter.substitute(condition, aggregate.keys()));
+      } else {
+        above.add(condition);
+      }
+    }
+    return filter(
+        new Aggregate(
+            push(aggregate.input(), below), aggregate.keys(), aggregate.calls(), aggregate.names()),
+        above);
+  }
+
+  /** Conditions on partition keys hold for all rows of a partition or for none. */
+  private Plan push(Window window, List<Expression> conditions) {
+    List<Expression> below = new ArrayList<>();
+    List<Expression> above = new ArrayList<>();
+    for (Expression condition : conditions) {
+      boolean onKeys =
+          Rewriter.inputs(condition)
+              .intStream()
+              .allMatch(i -> window.partition().contains(window.column(i)));
+      (onKeys ? below : above).add(condition);
+    }
+    return filter(
+        new Window(
+            push(window.input(), below),
+            window.partition(),
+            window.order(),
+            window.calls(),
+            window.names()),
+        above);
+  }
+
+  private Plan push(Join join, List<Expression> conditions) {
+    int width = join.left().fields().size();
+    List<Expression> left = new ArrayList<>();
+    List<Expression> right = new ArrayList<>();
+    List<Expression> both = new ArrayList<>();
+    List<Expression> above = new ArrayList<>();
+    List<Expression> leftKeys = new ArrayList<>(join.leftKeys());
+    List<Expression> rightKeys = new ArrayList<>(join.rightKeys());
+    for (Expression condition : conditions) {
+      // A condition above an outer join sees its NULLs; one on left columns doesn't care.
+      if (isBelow(condition, width)) {
+        left.add(condition);
+      } else {
+        above.add(condition);
+      }
+    }
+    for (Expression term : terms(join.condition())) {
+      if (Rewriter.inputs(term).isEmpty()) {
+        both.add(term);
+      } else if (join.kind() == JoinKind.SEMI && isBelow(term, width)) {
+        left.add(term);
+      } else if (isFrom(term, width)) {
+        right.add(Rewriter.shift(term, -width));
+      } else if (!addKeys(term, width, leftKeys, rightKeys)) {
+        both.add(term);
+      }
+    }
+    Join pushed =
+        new Join(
+            push(join.left(), left),
+            push(join.right(), right),
+            join.kind(),
+            leftKeys,
+            rightKeys,
+            Expressions.and(both));
+    return filter(pushed, above);
+  }
+
+  private static boolean isBelow(Expression e, int width) {
+    return Rewriter.inputs(e).intStream().allMatch(column -> column < width);
+  }
+
+  private static boolean isFrom(Expression e, int width) {
+    return Rewriter.inputs(e).intStream().allMatch(column -> column >= width);
+  }
+
+  /** Turns an equality between the two sides into join keys. */
+  static boolean addKeys(
+      Expression term, int width, List<Expression> leftKeys, List<Expression> rightKeys) {
+    if (!(term instanceof Compare c)
+        || c.comparison() != Comparison.EQUAL
+        || !c.left().type().equals(c.right().type())) {
+      return false;
+    }
+    boolean straight = isBelow(c.left(), width) && isFrom(c.right(), width);
+    boolean crossed = isBelow(c.right(), width) && isFrom(c.left(), width);
+    if (straight || crossed) {
+      leftKeys.add(straight ? c.left() : c.right());
+      rightKeys.add(Rewriter.shift(straight ? c.right() : c.left(), -width));
+    }
+    return straight || crossed;
+  }
+}

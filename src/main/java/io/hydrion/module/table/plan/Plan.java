@@ -1,0 +1,299 @@
+package io.hydrion.module.table.plan;
+
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.Expressions;
+import java.util.ArrayList;
+import java.util.List;
+
+/** A relation, computed from others. Expressions refer to input columns by position. */
+public sealed interface Plan {
+  /** The maximum number of columns in a relation. */
+  int COLUMNS_MAX = 4096;
+
+  List<Field> fields();
+
+  /** The relations that it is computed from. */
+  default List<Plan> inputs() {
+    return switch (this) {
+      case Scan scan -> List.of();
+      case Filter filter -> List.of(filter.input);
+      case Project project -> List.of(project.input);
+      case Join join -> List.of(join.left, join.right);
+      case Aggregate aggregate -> List.of(aggregate.input);
+      case Window window -> List.of(window.input);
+      case Sort sort -> List.of(sort.input);
+      case Limit limit -> List.of(limit.input);
+      case Union union -> union.inputs;
+      case Distinct distinct -> List.of(distinct.input);
+    };
+  }
+
+  /** Finds a column by case-insensitive name; fails when there is none, or more than one. */
+  default Input column(String name) {
+    int found = -1;
+    for (int i = 0; i < fields().size(); i++) {
+      if (fields().get(i).name().equalsIgnoreCase(name)) {
+        if (found >= 0) {
+          throw TableException.invalid("column '%s' is ambiguous", name);
+        }
+        found = i;
+      }
+    }
+    if (found < 0) {
+      throw TableException.invalid("there is no column '%s'", name);
+    }
+    return column(found);
+  }
+
+  default Input column(int i) {
+    return new Input(i, fields().get(i).type());
+  }
+
+  /** All columns in their order. */
+  default List<Expression> columns() {
+    List<Expression> all = new ArrayList<>();
+    for (int i = 0; i < fields().size(); i++) {
+      all.add(column(i));
+    }
+    return all;
+  }
+
+  /**
+   * The rows of a table.
+   *
+   * @param schema the table's schema at planning time; execution fails if it has changed
+   * @param filter the condition that rows must satisfy
+   */
+  record Scan(String name, Table table, Schema schema, Expression filter) implements Plan {
+    public Scan(String name, Table table) {
+      this(name, table, table.schema(), Expressions.TRUE);
+    }
+
+    @Override
+    public List<Field> fields() {
+      return schema.columns().stream().map(c -> new Field(c.name(), c.type())).toList();
+    }
+  }
+
+  /** The rows for which a condition is true. */
+  record Filter(Plan input, Expression condition) implements Plan {
+    public Filter {
+      Expressions.condition(condition);
+    }
+
+    @Override
+    public List<Field> fields() {
+      return input.fields();
+    }
+  }
+
+  /** An expression for each column. */
+  record Project(Plan input, List<Expression> expressions, List<String> names) implements Plan {
+    public Project {
+      expressions = List.copyOf(expressions);
+      names = List.copyOf(names);
+      if (expressions.size() != names.size() || names.size() > COLUMNS_MAX) {
+        throw TableException.invalid("%d columns have %d names", expressions.size(), names.size());
+      }
+    }
+
+    @Override
+    public List<Field> fields() {
+      List<Field> fields = new ArrayList<>();
+      for (int i = 0; i < names.size(); i++) {
+        fields.add(new Field(names.get(i), expressions.get(i).type()));
+      }
+      return fields;
+    }
+  }
+
+  /** What a join keeps. */
+  enum JoinKind {
+    /** Each pair that matches: the left columns, then the right ones. */
+    INNER,
+    /** The same, and left rows without a match, with NULLs on the right. */
+    LEFT,
+    /** Left rows that have a match. */
+    SEMI,
+    /** Left rows that have none. */
+    ANTI
+  }
+
+  /**
+   * Pairs of rows whose keys are equal and for which a condition over the columns of both is true.
+   * Without keys this is a cross join. A NULL equals nothing.
+   */
+  record Join(
+      Plan left,
+      Plan right,
+      JoinKind kind,
+      List<Expression> leftKeys,
+      List<Expression> rightKeys,
+      Expression condition)
+      implements Plan {
+    public Join {
+      leftKeys = List.copyOf(leftKeys);
+      rightKeys = List.copyOf(rightKeys);
+      Expressions.condition(condition);
+      if (leftKeys.size() != rightKeys.size()
+          || left.fields().size() + right.fields().size() > COLUMNS_MAX) {
+        throw TableException.invalid("a join has as many keys on both sides");
+      }
+      for (int i = 0; i < leftKeys.size(); i++) {
+        if (!leftKeys.get(i).type().equals(rightKeys.get(i).type())) {
+          throw TableException.invalid(
+              "%s and %s can't be joined", leftKeys.get(i).type(), rightKeys.get(i).type());
+        }
+      }
+    }
+
+    /** Joins on columns whose names may differ, adding casts where their types differ. */
+    public static Join on(
+        Plan left, Plan right, JoinKind kind, List<String> leftNames, List<String> rightNames) {
+      List<Expression> leftKeys = new ArrayList<>();
+      List<Expression> rightKeys = new ArrayList<>();
+      for (int i = 0; i < leftNames.size(); i++) {
+        var equal =
+            (Expression.Compare)
+                Expressions.equal(left.column(leftNames.get(i)), right.column(rightNames.get(i)));
+        leftKeys.add(equal.left());
+        rightKeys.add(equal.right());
+      }
+      return new Join(left, right, kind, leftKeys, rightKeys, Expressions.TRUE);
+    }
+
+    boolean hasRightColumns() {
+      return kind == JoinKind.INNER || kind == JoinKind.LEFT;
+    }
+
+    @Override
+    public List<Field> fields() {
+      List<Field> fields = new ArrayList<>(left.fields());
+      if (hasRightColumns()) {
+        fields.addAll(right.fields());
+      }
+      return fields;
+    }
+  }
+
+  /**
+   * One row for each group of rows with equal keys, NULLs being equal: first the keys, then the
+   * aggregates. Without keys there is exactly one row.
+   */
+  record Aggregate(Plan input, List<Expression> keys, List<AggregateCall> calls, List<String> names)
+      implements Plan {
+    public Aggregate {
+      keys = List.copyOf(keys);
+      calls = List.copyOf(calls);
+      names = List.copyOf(names);
+      if (keys.size() + calls.size() != names.size() || names.size() > COLUMNS_MAX) {
+        throw TableException.invalid(
+            "%d columns have %d names", keys.size() + calls.size(), names.size());
+      }
+    }
+
+    @Override
+    public List<Field> fields() {
+      List<Field> fields = new ArrayList<>();
+      for (int i = 0; i < names.size(); i++) {
+        fields.add(
+            new Field(
+                names.get(i),
+                i < keys.size() ? keys.get(i).type() : calls.get(i - keys.size()).type()));
+      }
+      return fields;
+    }
+  }
+
+  /**
+   * The input rows, in any order, with appended columns that window functions compute over each
+   * ordered partition. The names are those of the new columns.
+   */
+  record Window(
+      Plan input,
+      List<Expression> partition,
+      List<SortKey> order,
+      List<WindowCall> calls,
+      List<String> names)
+      implements Plan {
+    public Window {
+      partition = List.copyOf(partition);
+      order = List.copyOf(order);
+      calls = List.copyOf(calls);
+      names = List.copyOf(names);
+      if (calls.size() != names.size() || input.fields().size() + names.size() > COLUMNS_MAX) {
+        throw TableException.invalid("%d columns have %d names", calls.size(), names.size());
+      }
+    }
+
+    @Override
+    public List<Field> fields() {
+      List<Field> fields = new ArrayList<>(input.fields());
+      for (int i = 0; i < names.size(); i++) {
+        fields.add(new Field(names.get(i), calls.get(i).type()));
+      }
+      return fields;
+    }
+  }
+
+  /** The sorted rows. The order of ties is unspecified. */
+  record Sort(Plan input, List<SortKey> keys) implements Plan {
+    public Sort {
+      keys = List.copyOf(keys);
+    }
+
+    @Override
+    public List<Field> fields() {
+      return input.fields();
+    }
+  }
+
+  /** Some of the rows, in the order of a sort below, if there is one. */
+  record Limit(Plan input, long offset, long count) implements Plan {
+    public Limit {
+      if (offset < 0 || count < 0) {
+        throw TableException.invalid("LIMIT and OFFSET can't be negative");
+      }
+    }
+
+    @Override
+    public List<Field> fields() {
+      return input.fields();
+    }
+  }
+
+  /** The rows of all inputs, which have columns of the same types; the first input names them. */
+  record Union(List<Plan> inputs) implements Plan {
+    public Union {
+      inputs = List.copyOf(inputs);
+      List<Type> types = types(inputs.getFirst());
+      for (Plan input : inputs) {
+        if (!types(input).equals(types)) {
+          throw TableException.invalid("%s and %s can't be united", types, types(input));
+        }
+      }
+    }
+
+    private static List<Type> types(Plan input) {
+      return input.fields().stream().map(Field::type).toList();
+    }
+
+    @Override
+    public List<Field> fields() {
+      return inputs.getFirst().fields();
+    }
+  }
+
+  /** The rows without duplicates. */
+  record Distinct(Plan input) implements Plan {
+    @Override
+    public List<Field> fields() {
+      return input.fields();
+    }
+  }
+}

@@ -1,0 +1,259 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.command.KeyWalk;
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.format.FieldRows;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.format.TableLog.Definition;
+import io.hydrion.module.table.service.KeyScan.Page;
+import io.hydrion.module.table.service.KeyScan.Source;
+import io.hydrion.module.table.service.TableChanges.Loaded;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.util.Bytes;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Tables made of the keys of a server or a cluster (decision 150). */
+final class CacheTables {
+  private static final long CHECK_MILLIS = 50;
+
+  private final TableService tables;
+  private final Supplier<@Nullable Cluster> cluster;
+
+  CacheTables(TableService tables, Supplier<@Nullable Cluster> cluster) {
+    this.tables = tables;
+    this.cluster = cluster;
+  }
+
+  /** TABLE.SCAN: a page for another node. */
+  void scan(Request request, RespWriter out) {
+    long cursor = TableArguments.number(request, 1, 0, Long.MAX_VALUE);
+    if (request.argc() - 4 > Schema.COLUMNS_MAX) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    List<byte[]> fields = new ArrayList<>();
+    for (int i = 4; i < request.argc(); i++) {
+      fields.add(request.copy(i));
+    }
+    KeyScan scan =
+        new KeyScan(request, KeyScan.source(request, 2), request.copy(3), fields, cluster.get());
+    MemoryTracker memory = tables.memory();
+    try {
+      Page page = scan.read(cursor, memory);
+      out.array(2);
+      out.integer(page.cursor());
+      out.array(page.rows().size());
+      for (List<byte[]> row : page.rows()) {
+        out.array(row.size());
+        row.forEach(out::bulk);
+      }
+    } finally {
+      memory.releaseAll();
+    }
+  }
+
+  /** TABLE.LOAD with FROM. */
+  void load(Request request) {
+    boolean replaces = request.argc() == 6 && request.is(5, "replace");
+    if (request.argc() != 5 && !replaces && !(request.argc() == 6 && request.is(5, "append"))) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Entry entry = request.key(1);
+    Definition old =
+        request.db().write(entry)
+            ? Definition.of(TableAccess.table(request, entry).version())
+            : null;
+    Load load = new Load(request, old);
+    request.reserveToWait();
+    new WaitingTask<>(
+            tables,
+            load.query,
+            false,
+            () -> old == null ? load.intoNewTable() : load.into(old, replaces),
+            (again, to, loaded) -> {
+              if (old == null && loaded.rows() == 0 && load.source.hasFields()) {
+                to.integer(0); // a table without the fields would leave them out of later loads
+              } else {
+                TableChanges.finishLoad(again, to, loaded, old);
+              }
+            })
+        .begin(request);
+  }
+
+  /** One TABLE.LOAD. Used by one thread at a time. */
+  private final class Load {
+    final Query query = tables.query(TableChanges.MILLIS_MAX);
+    private final Source source;
+    private final byte[] pattern;
+    private final List<byte[]> fields;
+    private final KeyScan scan;
+    private final @Nullable Cluster nodes = cluster.get();
+    private final @Nullable BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
+    private final FieldRows.Inference inference = new FieldRows.Inference();
+    private boolean hasBinaryKey;
+
+    Load(Request request, @Nullable Definition old) {
+      source = KeyScan.source(request, 3);
+      pattern = request.copy(4);
+      fields =
+          old == null
+              ? List.of()
+              : old.schema().columns().stream().map(column -> Bytes.utf8(column.name())).toList();
+      scan = new KeyScan(request, source, pattern, fields, nodes);
+      sender = nodes == null ? null : nodes.senderFor(request.session());
+    }
+
+    Loaded into(Definition old, boolean replaces) {
+      return Loaded.of(old, insertion(old.schema(), row -> {}), replaces, query);
+    }
+
+    /** No row is kept before the columns are known. If they widen later, it starts over. */
+    Loaded intoNewTable() {
+      if (source.hasFields()) {
+        forEachRow(this::infer);
+      }
+      while (true) {
+        Schema schema = inferred();
+        try {
+          TableLog.Insertion rows = insertion(schema, this::infer);
+          if (schema.equals(inferred())) {
+            return Loaded.of(new Definition(schema), rows, true, query);
+          }
+        } catch (TableException e) {
+          if (e.reason() != TableException.Reason.VALUE || schema.equals(inferred())) {
+            throw e;
+          }
+        }
+        query.memory().releaseAll();
+      }
+    }
+
+    private void infer(List<byte[]> row) {
+      hasBinaryKey = hasBinaryKey || !Utf8.isValid(row.getFirst(), 0, row.getFirst().length);
+      if (source.hasFields()) {
+        inference.add(row);
+      }
+    }
+
+    private Schema inferred() {
+      Schema.Builder schema =
+          Schema.builder().column(source.keyColumn, hasBinaryKey ? Type.BYTES : Type.TEXT);
+      return source.hasFields()
+          ? inference.complete(schema)
+          : schema
+              .column("type", Type.TEXT)
+              .column("bytes", Type.I64)
+              .nullable("ttl", Type.I64)
+              .nullable("idle", Type.I64)
+              .build();
+    }
+
+    private TableLog.Insertion insertion(Schema schema, Consumer<List<byte[]>> observer) {
+      return TableLog.Insertion.of(
+          query,
+          insertion -> {
+            MemoryTracker batch = MemoryTracker.of(query.memory());
+            FieldRows rows = new FieldRows(schema, source.keyColumn, batch, insertion::add);
+            forEachRow(observer.andThen(rows::add));
+            rows.flush();
+            batch.releaseAll();
+          });
+    }
+
+    /** Goes through the slots in order, wherever they are, so that it reads each once. */
+    private void forEachRow(Consumer<List<byte[]>> to) {
+      checkSlots();
+      MemoryTracker memory = MemoryTracker.of(query.memory());
+      long cursor = 0;
+      do {
+        query.check();
+        Node other = otherOwner(scan.walk.slotOf(cursor));
+        Page page = other == null ? scan.read(cursor, memory) : ask(other, cursor, memory);
+        page.rows().forEach(to);
+        memory.releaseAll();
+        cursor = page.cursor();
+      } while (cursor != 0);
+    }
+
+    /** Fails early, since the proxy of another node repeats a command after TRYAGAIN. */
+    private void checkSlots() {
+      for (int slot = scan.walk.firstSlot();
+          nodes != null && slot <= scan.walk.lastSlot();
+          slot++) {
+        Topology topology = nodes.view().topology();
+        if (!(topology.owner(slot) instanceof Node owner) || owner.hasFailed()) {
+          throw TableException.refused(Cluster.DOWN);
+        } else if (topology.target(slot) != null) {
+          throw TableException.refused(KeyWalk.MOVING);
+        }
+      }
+    }
+
+    private @Nullable Node otherOwner(int slot) {
+      Node owner = nodes == null ? null : nodes.view().topology().owner(slot);
+      return nodes == null || nodes.view().isSelf(owner) ? null : owner;
+    }
+
+    private Page ask(Node node, long cursor, MemoryTracker memory) {
+      RespWriter command = new RespWriter();
+      command.array(4 + fields.size());
+      List.of("TABLE.SCAN", Long.toString(cursor), source.name()).forEach(command::bulk);
+      command.bulk(pattern);
+      fields.forEach(command::bulk);
+      byte[] reply = await(Objects.requireNonNull(sender).apply(node, command.toBytes()));
+      if (reply[0] == '-') {
+        throw TableException.refused(
+            new String(reply, 1, reply.length - 3, StandardCharsets.UTF_8));
+      }
+      memory.take(2L * reply.length);
+      RespReader reader = new RespReader(reply, reply.length);
+      List<?> parts =
+          MemoryTracker.allocate(
+              reply.length, () -> (List<?>) Objects.requireNonNull(reader.next()));
+      return new Page(
+          (Long) parts.getFirst(),
+          ((List<?>) parts.getLast())
+              .stream()
+                  .map(row -> ((List<?>) row).stream().map(byte[].class::cast).toList())
+                  .toList());
+    }
+
+    private byte[] await(CompletableFuture<byte[]> reply) {
+      while (true) {
+        try {
+          return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+          query.check();
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+          throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
+        } catch (ExecutionException e) {
+          throw new IllegalStateException(e);
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonStrings;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.format.FieldRows;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+
+/** The members of JSON objects as the fields of rows. A nested one has a name like {@code a.b}. */
+final class DocumentFields {
+  private static final byte[] DOT = {'.'};
+
+  /** No column has a longer name, in bytes. */
+  private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
+
+  /** Sorted, with a character for each byte. */
+  private final TreeSet<String> wanted = new TreeSet<>();
+
+  /**
+   * @param fields those that are wanted; none: all that are not objects
+   */
+  DocumentFields(List<byte[]> fields) {
+    fields.stream()
+        .filter(field -> field.length <= NAME_BYTES_MAX)
+        .map(Bytes::string)
+        .forEach(wanted::add);
+  }
+
+  /** Passes on the fields that are not null, and returns how many members it has looked at. */
+  int forEach(Json object, BiConsumer<byte[], Json> to) {
+    int[] count = {0};
+    return forEach(
+        object,
+        Bytes.EMPTY,
+        (name, value) -> {
+          if (++count[0] >= Schema.COLUMNS_MAX && wanted.isEmpty()) {
+            throw FieldRows.tooManyFields();
+          }
+          to.accept(name, value);
+        });
+  }
+
+  private int forEach(Json object, byte[] prefix, BiConsumer<byte[], Json> to) {
+    int visited = 0;
+    for (JsonCursor member = new JsonCursor(object, JsonBudget.unlimited());
+        member.next();
+        visited++) {
+      ByteArrayOutputStream path = new ByteArrayOutputStream();
+      path.writeBytes(prefix);
+      JsonStrings.writeContent(member.name(), path::write);
+      byte[] name = path.toByteArray();
+      Json value = member.value();
+      boolean opens = value.kind() == JsonKind.OBJECT && name.length < NAME_BYTES_MAX;
+      if (value.kind() != JsonKind.NULL
+          && (wanted.isEmpty() ? !opens : wanted.contains(Bytes.string(name)))) {
+        to.accept(name, value);
+      }
+      if (opens && isAnyWantedBelow(name)) {
+        visited += forEach(value, Bytes.concat(name, DOT), to);
+      }
+    }
+    return visited;
+  }
+
+  private boolean isAnyWantedBelow(byte[] name) {
+    String prefix = Bytes.string(name) + '.';
+    return wanted.isEmpty()
+        || (wanted.ceiling(prefix) instanceof String next && next.startsWith(prefix));
+  }
+}

@@ -1,0 +1,48 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.plan.Plan;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What to do with rows.
+ *
+ * @param condition which ones; null: all
+ * @param values expressions for columns by their names; null: the rows are deleted
+ */
+record Edit(@Nullable String condition, @Nullable Map<String, String> values)
+    implements TableChanges.Change {
+  @Override
+  public Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query) {
+    return () -> of(table.version(), query);
+  }
+
+  TableUpdates.Change of(Table table, Query query) {
+    Plan scan = new Plan.Scan("", table);
+    Map<String, Expression> expressions = null;
+    if (values != null) {
+      expressions = new LinkedHashMap<>();
+      for (Map.Entry<String, String> value : values.entrySet()) {
+        expressions.put(value.getKey(), expression(value.getValue(), scan));
+      }
+    }
+    return TableUpdates.preview(
+        table,
+        condition == null ? Expressions.TRUE : expression(condition, scan),
+        expressions,
+        query);
+  }
+
+  private static Expression expression(String text, Plan scan) {
+    return ExpressionParser.parse(text, scan::column);
+  }
+}

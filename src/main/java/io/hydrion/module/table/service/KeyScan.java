@@ -1,0 +1,234 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.command.KeyWalk;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonStrings;
+import io.hydrion.module.json.service.JsonValue;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.format.FieldRows;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.util.Buffers;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the keys of a {@link KeyWalk} as rows. Used by one thread at a time. */
+final class KeyScan {
+  /** What becomes a row. */
+  enum Source {
+    KEYS("pttl", "name"),
+    HASHES("hgetall", "__key"),
+    JSON("json.get", "__key");
+
+    /** A key is left out unless the user may run this command on it. */
+    private final String command;
+
+    /** The column with the names of the keys. */
+    final String keyColumn;
+
+    Source(String command, String keyColumn) {
+      this.command = command;
+      this.keyColumn = keyColumn;
+    }
+
+    /** Whether the values decide what the columns are. */
+    boolean hasFields() {
+      return this != KEYS;
+    }
+
+    private boolean includes(Entry key) {
+      return switch (this) {
+        case KEYS -> true;
+        case HASHES -> key.type() == ValueType.HASH;
+        case JSON -> key.typeName().equals(JsonValue.TYPE.name());
+      };
+    }
+  }
+
+  /**
+   * Some rows, each a key followed by fields and their values.
+   *
+   * @param cursor where to continue; 0: this is the end
+   */
+  record Page(long cursor, List<List<byte[]>> rows) {}
+
+  private static final int WORK_A_PAGE = 16 * KeyWalk.STEP;
+
+  /** What a value takes in a page besides its bytes. */
+  private static final int VALUE_BYTES = 32;
+
+  private final Source source;
+  private final List<byte[]> fields;
+  private final DocumentFields documentFields;
+  private final Keyspace keyspace;
+  private final int database;
+  final KeyWalk walk;
+
+  /**
+   * Checks the client's permissions.
+   *
+   * @param fields those that are wanted of hashes or documents; none: all
+   */
+  KeyScan(
+      Request request, Source source, byte[] glob, List<byte[]> fields, @Nullable Cluster cluster) {
+    this.source = source;
+    this.fields = fields;
+    documentFields = new DocumentFields(source == Source.JSON ? fields : List.of());
+    keyspace = request.keyspace();
+    database = request.db().index();
+    walk = new KeyWalk(request, glob, source.command, cluster);
+    KeyWalk.require(request, "table.scan");
+  }
+
+  /** The source that an argument names. */
+  static Source source(Request request, int i) {
+    return Arrays.stream(Source.values())
+        .filter(source -> request.is(i, source.name().toLowerCase(Locale.ROOT)))
+        .findAny()
+        .orElseThrow(() -> new CommandError(Errors.SYNTAX));
+  }
+
+  /** The page at a cursor, as {@link KeyWalk#read} reads it. */
+  Page read(long cursor, MemoryTracker memory) {
+    RowReader reader = new RowReader(memory);
+    try {
+      return new Page(walk.read(cursor, WORK_A_PAGE, reader), reader.rows);
+    } catch (CommandError e) {
+      throw TableException.refused(String.valueOf(e.getMessage()));
+    } catch (NoMemoryException e) {
+      throw new TableException(TableException.Reason.MEMORY, "no room for a value from disk");
+    }
+  }
+
+  /** The reading of one page. A field counts as a unit of work. */
+  private final class RowReader extends KeyWalk.Reader {
+    final List<List<byte[]>> rows = new ArrayList<>();
+    final MemoryTracker memory;
+
+    RowReader(MemoryTracker memory) {
+      this.memory = memory;
+    }
+
+    @Override
+    protected void visit(Partition partition, Entry key) {
+      if (!source.includes(key)) {
+        return;
+      }
+      List<byte[]> row = new ArrayList<>();
+      row.add(copy(key.keyBytes(), key.keyOffset(), key.keyLength()));
+      addWork(key.isCold() ? KeyWalk.DISK_READ : 0);
+      if (source == Source.KEYS) {
+        describe(partition, key, row);
+        rows.add(row);
+      } else if (source == Source.JSON) {
+        partition.withValue(
+            key, (in, whole) -> add(((JsonValue) in.object(whole)).document(), row));
+      } else {
+        partition.withValue(key, (in, whole) -> add((HashValue) AggregateValue.of(in, whole), row));
+      }
+    }
+
+    private void describe(Partition partition, Entry key, List<byte[]> row) {
+      add("type", key.typeName(), row);
+      add("bytes", Long.toString(partition.bytesOf(key)), row);
+      if (key.hasExpiry()) {
+        add("ttl", Long.toString(Math.round((key.expireAt() - now()) / 1000.0)), row);
+      }
+      EvictionPolicy policy = keyspace.stores().policy(database);
+      long idle = policy.idleSeconds(partition.accessOf(key), now());
+      if (idle >= 0) {
+        add("idle", Long.toString(idle), row);
+      }
+    }
+
+    private void add(String field, String value, List<byte[]> row) {
+      memory.take(2L * VALUE_BYTES + field.length() + value.length());
+      row.add(Bytes.of(field));
+      row.add(Bytes.of(value));
+    }
+
+    private void add(HashValue hash, List<byte[]> row) {
+      if (fields.isEmpty()) {
+        if (hash.size() >= Schema.COLUMNS_MAX) {
+          throw FieldRows.tooManyFields();
+        }
+        hash.forEach(
+            (a, field, fieldLength, value, valueLength, expireAt) -> {
+              if (expireAt > now()) {
+                row.add(copy(a, field, fieldLength));
+                row.add(copy(a, value, valueLength));
+              }
+            });
+      }
+      for (byte[] field : fields) {
+        addWork(1);
+        if (hash.find(ByteBuffer.wrap(field), 0, field.length) && hash.expireAt() > now()) {
+          row.add(copy(field, 0, field.length));
+          row.add(copy(hash.bytes(), hash.valueOffset(), hash.valueLength()));
+        }
+      }
+      hash.setNow(now(), false, null);
+      // All its fields may have expired. Those of a large hash are not counted under the lock.
+      if (row.size() > 1 || hash.size() > KeyWalk.STEP || hash.liveSize() > 0) {
+        rows.add(row);
+      }
+    }
+
+    private void add(Json document, List<byte[]> row) {
+      if (document.kind() == JsonKind.OBJECT) {
+        addWork(
+            documentFields.forEach(
+                document,
+                (name, value) -> {
+                  row.add(copy(name, 0, name.length));
+                  row.add(text(value));
+                }));
+        rows.add(row);
+      }
+    }
+
+    /** The content of a string, or the JSON text of another value. */
+    private byte[] text(Json value) {
+      boolean isString = value.kind() == JsonKind.STRING;
+      int length = isString ? value.size(JsonBudget.unlimited()) : value.length();
+      addWork(1 + length / KeyWalk.BYTES_A_UNIT);
+      memory.take((long) VALUE_BYTES + length);
+      ByteBuffer text = MemoryTracker.allocate(length, () -> ByteBuffer.allocate(length));
+      if (isString) {
+        JsonStrings.writeContent(value, text::put);
+      } else {
+        value.writeTo(text::put);
+      }
+      return text.array();
+    }
+
+    private byte[] copy(ByteBuffer a, int off, int len) {
+      addWork(1 + len / KeyWalk.BYTES_A_UNIT);
+      memory.take((long) VALUE_BYTES + len);
+      return MemoryTracker.allocate(len, () -> Buffers.copy(a, off, len));
+    }
+
+    private byte[] copy(byte[] a, int off, int len) {
+      return copy(ByteBuffer.wrap(a), off, len);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.LoadOptions;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The arguments of a TABLE.LOAD with a file. Options may stand before the data, where {@code
+ * redis-cli -x} needs them, and behind it, where a URL's query puts them.
+ *
+ * @param data the index of the file among the arguments
+ */
+record LoadArguments(int data, boolean replaces, boolean mustExist, LoadOptions options) {
+  private static final int VALUE_LENGTH_MAX = 4 * Schema.NAME_MAX;
+
+  static LoadArguments parse(Request request) {
+    int data = 0;
+    boolean replaces = false;
+    boolean mustExist = false;
+    LoadOptions.Format format = null;
+    String delimiter = null;
+    String quote = null;
+    Boolean hasHeader = null;
+    long skippedLines = 0;
+    List<String> nulls = new ArrayList<>();
+    String dateFormat = null;
+    Map<String, Type> types = new LinkedHashMap<>();
+    for (int at = 2; at < request.argc(); ) {
+      int word = at++;
+      if (request.is(word, "append") || request.is(word, "replace")) {
+        replaces = request.is(word, "replace");
+      } else if (request.is(word, "xx")) {
+        mustExist = true;
+      } else if (request.is(word, "format")) {
+        format = format(request, at++);
+      } else if (request.is(word, "delimiter")) {
+        delimiter = value(request, at++);
+      } else if (request.is(word, "quote")) {
+        quote = value(request, at++);
+      } else if (request.is(word, "header") || request.is(word, "noheader")) {
+        hasHeader = request.is(word, "header");
+      } else if (request.is(word, "skip")) {
+        skippedLines = TableArguments.number(request, at++, 0, Integer.MAX_VALUE);
+      } else if (request.is(word, "null") && nulls.size() <= LoadOptions.NULLS_MAX) {
+        nulls.add(value(request, at++));
+      } else if (request.is(word, "dateformat")) {
+        dateFormat = value(request, at++);
+      } else if (request.is(word, "type") && types.size() < Schema.COLUMNS_MAX) {
+        types.put(value(request, at), Type.parse(value(request, at + 1)));
+        at += 2;
+      } else if (data == 0) {
+        data = word;
+      } else {
+        throw new CommandError(Errors.SYNTAX);
+      }
+    }
+    if (data == 0) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    return new LoadArguments(
+        data,
+        replaces,
+        mustExist,
+        new LoadOptions(
+            format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, types));
+  }
+
+  private static LoadOptions.Format format(Request request, int at) {
+    String name = value(request, at);
+    return Arrays.stream(LoadOptions.Format.values())
+        .filter(format -> format.name().equalsIgnoreCase(name))
+        .findFirst()
+        .orElseThrow(() -> new CommandError(Errors.SYNTAX));
+  }
+
+  private static String value(Request request, int at) {
+    if (at >= request.argc() || request.length(at) > VALUE_LENGTH_MAX) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    return TableArguments.text(request, at);
+  }
+}

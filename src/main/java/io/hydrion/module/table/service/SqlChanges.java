@@ -1,0 +1,159 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.config.Directives;
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.gpu.GpuEngine;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.service.TableChanges.Built;
+import io.hydrion.module.table.sql.SqlChange;
+import io.hydrion.module.table.sql.SqlChange.IfExists;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A TABLE.SQL that changes the table at its first key. The rows are computed without locks, from a
+ * snapshot of all its keys; after a conflicting change, that is repeated (decision 149).
+ */
+final class SqlChanges {
+  private static final int FIRST = 2;
+
+  private final TableService tables;
+  private final int keys;
+  private final GpuEngine.Choice device;
+  private final Query query;
+
+  private SqlChanges(TableService tables, Request request, int keys, TableStages options) {
+    this.tables = tables;
+    this.keys = keys;
+    device = options.device();
+    long millisMax = request.settings().get(Directives.TABLE_QUERY_TIMEOUT_MAX);
+    query = tables.query(Math.min(options.timeoutMillis(), millisMax));
+  }
+
+  static void run(TableService tables, TableChanges changes, Request request, RespWriter out) {
+    int keys = (int) request.longAt(1);
+    TableStages options = TableStages.parseSql(request, FIRST + keys);
+    SqlChange change = options.change();
+    SqlChanges command = new SqlChanges(tables, request, keys, options);
+    command.checkName(request, change.table());
+    switch (change) {
+      case SqlChange.Create create -> command.create(request, out, create);
+      case SqlChange.Drop drop -> drop(request, out, drop);
+      case SqlChange.Insert insert -> command.insert(request, insert);
+      case SqlChange.Update update ->
+          changes.change(
+              request,
+              (now, table, query) -> {
+                SqlRows rows = command.snapshot(now, table);
+                return () -> rows.changed(update);
+              },
+              true,
+              command.query);
+    }
+  }
+
+  /** Permissions have been checked for writing the first key only. */
+  private void checkName(Request request, String name) {
+    List<String> names =
+        IntStream.range(FIRST, FIRST + keys)
+            .mapToObj(key -> TableArguments.tableName(request, key))
+            .toList();
+    if (!names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
+      throw TableException.invalid("'%s' must be the first key, since it is changed", name);
+    }
+  }
+
+  /** The tables of all keys, given that of the first. */
+  private SqlRows snapshot(Request request, @Nullable TableValue first) {
+    List<Plan.Scan> scans = new ArrayList<>();
+    for (int key = first == null ? FIRST + 1 : FIRST; key < FIRST + keys; key++) {
+      TableValue table = key == FIRST && first != null ? first : TableAccess.read(request, key);
+      scans.add(new Plan.Scan(TableArguments.tableName(request, key), table.version()));
+    }
+    return new SqlRows(scans, query, plan -> tables.gpu().execute(plan, query, device));
+  }
+
+  private static @Nullable TableValue existing(Request request) {
+    Entry entry = request.key(FIRST);
+    return request.db().write(entry) ? TableAccess.table(request, entry) : null;
+  }
+
+  private record Inserted(TableLog.Part part, long rows) {}
+
+  private void insert(Request request, SqlChange.Insert insert) {
+    TableValue table = TableChanges.find(request);
+    SqlRows rows = snapshot(request, table);
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> {
+          Rows added = rows.inserted(insert);
+          return new Inserted(table.decode(TableLog.insertion(added)), added.size());
+        },
+        (again, to, inserted) -> {
+          TableValue now = TableChanges.find(again);
+          if (rows.hasReadFirst() ? !now.equals(table) : !now.schema().equals(table.schema())) {
+            insert(again, insert);
+            return;
+          }
+          if (inserted.rows > 0) {
+            TableChanges.insert(again, now, inserted.part, inserted.rows);
+          }
+          to.integer(inserted.rows);
+        });
+  }
+
+  private void create(Request request, RespWriter out, SqlChange.Create create) {
+    TableValue old = existing(request);
+    if (old != null && create.ifExists() == IfExists.FAIL) {
+      out.error(TableChanges.EXISTS);
+    } else if (old != null && create.ifExists() == IfExists.KEEP) {
+      out.nil();
+    } else if (create.source() instanceof SqlChange.Columns columns) {
+      Built empty = Built.of(new TableLog.Definition(columns.schema()), List.of(), () -> {});
+      TableChanges.store(request, FIRST, empty, false);
+      out.ok();
+    } else {
+      SqlRows rows = snapshot(request, old);
+      TableAccess.await(
+          tables,
+          request,
+          query,
+          () -> TableChanges.table(rows.select((SqlChange.Fragment) create.source()), query),
+          (again, to, built) -> {
+            boolean isSame = Objects.equals(existing(again), old);
+            if (isSame || (old != null && !rows.hasReadFirst())) {
+              TableChanges.checkSize(again, built.table().bytes());
+              TableChanges.store(again, FIRST, built, false);
+              to.integer(built.rows());
+            } else {
+              create(again, to, create);
+            }
+          });
+    }
+  }
+
+  private static void drop(Request request, RespWriter out, SqlChange.Drop drop) {
+    if (existing(request) != null) {
+      request.db().delete(request.writeKey(FIRST), "del");
+      request.deletionEffect(FIRST, false);
+      out.ok();
+    } else if (drop.mayBeMissing()) {
+      out.nil();
+    } else {
+      throw new CommandError(Errors.NO_SUCH_KEY);
+    }
+  }
+}

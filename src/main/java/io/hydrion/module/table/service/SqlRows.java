@@ -1,0 +1,246 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.sql.Sql;
+import io.hydrion.module.table.sql.SqlChange;
+import io.hydrion.module.table.sql.SqlChange.Constant;
+import io.hydrion.module.table.sql.SqlChange.Fragment;
+import io.hydrion.module.table.sql.SqlChange.Operand;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/** Computes the rows that a statement inserts and deletes. Used by one thread at a time. */
+final class SqlRows {
+  /** What a query calls the table whose rows it numbers. No key has this name. */
+  private static final String NUMBERED = Column.ROW_NUMBER.name();
+
+  private static final Pattern POSITION = Pattern.compile("( at )?line \\d+, column \\d+(: )?");
+
+  private final List<Plan.Scan> tables;
+  private final Query query;
+  private final Function<Plan, Result> engine;
+  private boolean hasReadFirst;
+
+  /**
+   * @param tables those that the statement may read, in the order of the keys
+   * @param engine executes the queries of INSERT and CREATE TABLE
+   */
+  SqlRows(List<Plan.Scan> tables, Query query, Function<Plan, Result> engine) {
+    this.tables = tables;
+    this.query = query;
+    this.engine = engine;
+  }
+
+  /** Whether any query so far has read the first table. */
+  boolean hasReadFirst() {
+    return hasReadFirst;
+  }
+
+  /** The rows of a query. */
+  Result select(Fragment select) {
+    return engine.apply(plan(select, tables));
+  }
+
+  /** The rows of an INSERT into the first table. */
+  Rows inserted(SqlChange.Insert insert) {
+    Schema schema = tables.getFirst().schema();
+    int[] columns =
+        insert.columns().isEmpty()
+            ? IntStream.range(0, schema.columns().size()).toArray()
+            : insert.columns().stream().mapToInt(schema::indexOf).toArray();
+    Rows rows = new Rows(schema, query.memory());
+    if (insert.source() instanceof SqlChange.Tuples tuples) {
+      addTuples(tuples.rows(), columns, rows);
+    } else {
+      Plan plan = plan((Fragment) insert.source(), tables);
+      checkWidth(plan.fields().size(), columns);
+      List<Expression> values = new ArrayList<>();
+      for (int i = 0; i < columns.length; i++) {
+        values.add(Expressions.cast(plan.column(i), rows.column(columns[i]).type()));
+      }
+      add(engine.apply(project(plan, values)), columns, rows);
+    }
+    int size = rows.column(columns[0]).size();
+    for (int i = 0; i < schema.columns().size(); i++) {
+      while (rows.column(i).size() < size) {
+        rows.column(i).appendNull();
+      }
+    }
+    return rows;
+  }
+
+  private static void checkWidth(int values, int[] columns) {
+    if (values != columns.length) {
+      throw TableException.invalid("a row has %d values, not %d", columns.length, values);
+    }
+  }
+
+  /** All values that are no constants are computed by one query, as its only row. */
+  private void addTuples(List<List<Operand>> tuples, int[] columns, Rows rows) {
+    List<Fragment> fragments = new ArrayList<>();
+    List<Type> types = new ArrayList<>();
+    for (List<Operand> tuple : tuples) {
+      checkWidth(tuple.size(), columns);
+      for (int i = 0; i < columns.length; i++) {
+        if (tuple.get(i) instanceof Fragment fragment) {
+          fragments.add(fragment);
+          types.add(rows.column(columns[i]).type());
+        }
+      }
+    }
+    List<Vector> computed = fragments.isEmpty() ? List.of() : compute(fragments, types);
+    int next = 0;
+    for (List<Operand> tuple : tuples) {
+      for (int i = 0; i < columns.length; i++) {
+        var column = rows.column(columns[i]);
+        if (tuple.get(i) instanceof Constant constant) {
+          column.appendValue(constant.as().apply(column.type()).value());
+        } else {
+          column.append(computed.get(next++));
+        }
+      }
+    }
+  }
+
+  private List<Vector> compute(List<Fragment> fragments, List<Type> types) {
+    Plan plan = planGenerated(selectList("SELECT ", fragments), tables);
+    List<Expression> values = new ArrayList<>();
+    for (int i = 0; i < types.size(); i++) {
+      values.add(Expressions.cast(plan.column(i), types.get(i)));
+    }
+    return engine.apply(project(plan, values)).slice(0, 1).pages().getFirst().columns();
+  }
+
+  /** What an UPDATE or DELETE does to the first table. */
+  TableUpdates.Change changed(SqlChange.Update update) {
+    Schema schema = tables.getFirst().schema();
+    int width = schema.columns().size();
+    Plan plan = matches(update);
+    List<Expression> values = new ArrayList<>();
+    if (!update.columns().isEmpty()) {
+      values.addAll(plan.columns().subList(0, width));
+    }
+    int next = width + 1;
+    for (int i = 0; i < update.columns().size(); i++) {
+      int column = schema.indexOf(update.columns().get(i));
+      Type type = schema.columns().get(column).type();
+      values.set(
+          column,
+          update.values().get(i) instanceof Constant constant
+              ? constant.as().apply(type)
+              : Expressions.cast(plan.column(next++), type));
+    }
+    int[] columns = IntStream.range(0, values.size()).toArray();
+    values.add(plan.column(width));
+    Result result = CpuEngine.execute(project(plan, values), query); // a GPU has no row numbers
+    Rows rows = new Rows(schema, query.memory());
+    add(result, columns, rows);
+    return new TableUpdates.Change(rowNumbers(result), rows);
+  }
+
+  /** The rows that match: their columns, their numbers, and the values that are no constants. */
+  private Plan matches(SqlChange.Update update) {
+    Table table = tables.getFirst().table();
+    List<Column> columns = new ArrayList<>(table.schema().columns());
+    columns.add(Column.ROW_NUMBER);
+    Schema schema = new Schema(table.schema().version(), table.schema().nextId(), columns);
+    List<Plan.Scan> scans = new ArrayList<>(tables);
+    scans.add(new Plan.Scan(NUMBERED, table, schema, Expressions.TRUE));
+
+    List<Fragment> fragments = new ArrayList<>();
+    for (Operand value : update.values()) {
+      if (value instanceof Fragment fragment) {
+        fragments.add(fragment);
+      }
+    }
+    Fragment select = selectList(fragments.isEmpty() ? "SELECT *" : "SELECT *, ", fragments);
+    List<String> parameters = new ArrayList<>(select.parameters());
+    parameters.addAll(update.condition().parameters());
+    String text =
+        "%s FROM \"%s\" AS \"%s\" WHERE (%s)"
+            .formatted(
+                select.text(),
+                NUMBERED,
+                update.alias().replace("\"", "\"\""),
+                update.condition().text());
+    return planGenerated(new Fragment(text, parameters), scans);
+  }
+
+  private long[] rowNumbers(Result result) {
+    long bytes = Long.BYTES * result.rows();
+    query.memory().take(bytes);
+    long[] numbers = MemoryTracker.allocate(bytes, () -> new long[Math.toIntExact(result.rows())]);
+    int at = 0;
+    for (Result.Page page : result.pages()) {
+      System.arraycopy(page.columns().getLast().longs(), 0, numbers, at, page.size());
+      at += page.size();
+    }
+    Arrays.sort(numbers);
+    return numbers;
+  }
+
+  private static Fragment selectList(String head, List<Fragment> values) {
+    StringJoiner text = new StringJoiner(",", head, "");
+    List<String> parameters = new ArrayList<>();
+    for (Fragment value : values) {
+      text.add("(" + value.text() + ")");
+      parameters.addAll(value.parameters());
+    }
+    return new Fragment(text.toString(), parameters);
+  }
+
+  /** Errors name no position, since the client has not seen the text. */
+  private Plan planGenerated(Fragment select, List<Plan.Scan> scans) {
+    try {
+      return plan(select, scans);
+    } catch (TableException e) {
+      String message = POSITION.matcher(String.valueOf(e.getMessage())).replaceFirst("");
+      throw new TableException(e.reason(), "%s", message);
+    }
+  }
+
+  private Plan plan(Fragment select, List<Plan.Scan> scans) {
+    Plan plan = Sql.plan(select.text(), scans, select.parameters(), query.now(), query::check);
+    hasReadFirst |= !tables.isEmpty() && reads(plan, tables.getFirst());
+    return plan;
+  }
+
+  private static boolean reads(Plan plan, Plan.Scan table) {
+    return plan instanceof Plan.Scan scan
+        ? scan.table().equals(table.table())
+        : plan.inputs().stream().anyMatch(input -> reads(input, table));
+  }
+
+  private static Plan project(Plan plan, List<Expression> values) {
+    return new Plan.Project(plan, values, Collections.nCopies(values.size(), ""));
+  }
+
+  private void add(Result result, int[] columns, Rows rows) {
+    for (Result.Page page : result.pages()) {
+      query.check();
+      for (int i = 0; i < columns.length; i++) {
+        rows.column(columns[i]).append(page.columns().get(i));
+      }
+    }
+  }
+}

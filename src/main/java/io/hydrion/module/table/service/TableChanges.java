@@ -1,0 +1,572 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.cpu.TableUpdates;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.ByteSource;
+import io.hydrion.module.table.format.LoadOptions;
+import io.hydrion.module.table.format.TableFile;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.format.TableLog.Definition;
+import io.hydrion.module.table.format.TableLog.Part;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The commands that change tables. Each change is a part of {@link TableLog}, and is logged as
+ * TABLE.APPLY. What takes long is done on a thread for queries, from the table as it was; the part
+ * is applied if the table has only got more rows since, otherwise the work is done again.
+ */
+final class TableChanges {
+  static final long MILLIS_MAX = 600_000;
+
+  static final String EXISTS = "BUSYKEY Target key name already exists.";
+
+  /** A compaction is dropped if more rows than this have been inserted meanwhile. */
+  private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
+
+  private final TableService tables;
+
+  TableChanges(TableService tables) {
+    this.tables = tables;
+  }
+
+  // ---- storing and logging
+
+  /** A whole table, with the parts that create it. */
+  record Built(TableValue table, List<byte[]> parts) {
+    static Built of(Definition definition, List<byte[]> insertions, Runnable check) {
+      List<byte[]> parts = new ArrayList<>(insertions);
+      parts.addFirst(TableLog.definition(definition));
+      return new Built(new TableValue(TableLog.read(parts, check)), parts);
+    }
+
+    long loggedBytes() {
+      return parts.stream().mapToLong(part -> part.length).sum();
+    }
+
+    long rows() {
+      return table.version().snapshot().rows();
+    }
+  }
+
+  /** The position of the key that a command changes; TABLE.SQL counts its keys first. */
+  private static int keyOf(Request request) {
+    return request.command().hasOneKey() ? 1 : 2;
+  }
+
+  /** The table at the command's key. */
+  static TableValue find(Request request) {
+    Entry entry = request.key(keyOf(request));
+    if (!request.db().write(entry)) {
+      throw new CommandError(Errors.NO_SUCH_KEY);
+    }
+    return TableAccess.table(request, entry);
+  }
+
+  private static void set(Request request, int key, TableValue table, boolean keepsExpiry) {
+    Entry entry = request.key(key);
+    boolean exists = request.db().write(entry);
+    request
+        .db()
+        .setObject(entry, table, exists && keepsExpiry ? entry.expireAt() : Partition.NEVER);
+  }
+
+  private static void log(Request request, int key, String mode, byte[] part) {
+    var unused =
+        request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
+  }
+
+  private static boolean tryReserveForLog(Request request, long bytes) {
+    return request.isReplaying() || request.worker().effects().tryReserve(bytes);
+  }
+
+  private static void reserveForLog(Request request, long bytes) {
+    if (!tryReserveForLog(request, bytes)) {
+      throw NoMemoryException.forWork(bytes);
+    }
+  }
+
+  static void checkSize(Request request, long bytes) {
+    if (bytes > MemoryCheck.valueBytesMax(request)) {
+      throw new CommandError("OOM the table would not fit into maxmemory");
+    }
+  }
+
+  /** Appends a part that only inserts rows. */
+  static void insert(Request request, TableValue table, Part part, long rows) {
+    checkSize(request, table.version().memoryBytesWith(rows, part.bytes().length));
+    append(request, table, part);
+  }
+
+  /** Stores a whole table at the key at an argument, whatever that holds. */
+  static void store(Request request, int key, Built built, boolean keepsExpiry) {
+    reserveForLog(request, built.loggedBytes());
+    set(request, key, built.table, keepsExpiry);
+    log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
+    built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
+  }
+
+  private static TableValue append(Request request, TableValue table, Part part) {
+    reserveForLog(request, part.bytes().length);
+    TableValue next = table.with(part);
+    set(request, keyOf(request), next, true);
+    log(request, keyOf(request), "APPEND", part.bytes());
+    return next;
+  }
+
+  /** TABLE.APPLY: repeats a logged change. */
+  static void apply(Request request, RespWriter out) {
+    MemoryCheck.forArguments(request);
+    if (request.is(2, "append")) {
+      TableValue table = find(request);
+      set(request, 1, table.withLogged(request.copy(3)), true);
+    } else if (request.is(2, "new") || request.is(2, "replace")) {
+      Table empty = TableLog.read(List.of(request.copy(3)), () -> {});
+      set(request, 1, new TableValue(empty), request.is(2, "replace"));
+    } else {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    out.ok();
+  }
+
+  /** A new table with the rows of a result, whose columns may all be NULL. */
+  static Built table(Result result, Query query) {
+    Schema.Builder columns = Schema.builder();
+    result.fields().forEach(field -> columns.nullable(field.name(), field.type()));
+    Rows rows = new Rows(columns.build(), query.memory());
+    for (Result.Page page : result.pages()) {
+      for (int i = 0; i < page.columns().size(); i++) {
+        rows.column(i).append(page.columns().get(i));
+      }
+    }
+    return Built.of(new Definition(rows.schema()), List.of(TableLog.insertion(rows)), query::check);
+  }
+
+  /**
+   * Refuses to overwrite a table that has changed since a query read it.
+   *
+   * @param source the table as the query read it; null if it did not
+   */
+  static void checkUnchanged(Request request, int key, @Nullable TableValue source) {
+    Entry entry = request.key(key);
+    if (source != null
+        && !(request.db().write(entry)
+            && entry.isObject()
+            && request.db().partition(entry).object(entry).equals(source))) {
+      throw TableException.invalid("the destination changed while the query was reading it");
+    }
+  }
+
+  // ---- rows from the client
+
+  static void create(Request request, RespWriter out) {
+    boolean quietly = request.is(2, "nx");
+    int at = quietly ? 3 : 2;
+    if (!request.is(at, "schema")) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Schema schema = TableArguments.schema(request, at + 1);
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      store(request, 1, Built.of(new Definition(schema), List.of(), () -> {}), false);
+      out.ok();
+    } else if (quietly) {
+      out.nil();
+    } else {
+      out.error(EXISTS);
+    }
+  }
+
+  static void insert(Request request, RespWriter out) {
+    TableValue table = find(request);
+    MemoryCheck.forArguments(request);
+    try {
+      Rows rows = TableArguments.rows(request, table.schema());
+      insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
+      out.integer(rows.size());
+    } catch (TableException e) {
+      TableValue.checkHeap(e);
+      throw e;
+    }
+  }
+
+  /**
+   * Rows that have been read from a file.
+   *
+   * @param whole the new table; null when there is a part to append
+   */
+  record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {
+    static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
+      byte[] part = insertion.finish();
+      return isWhole
+          ? new Loaded(insertion.rows(), null, Built.of(table, List.of(part), query::check))
+          : new Loaded(insertion.rows(), TableLog.decode(part, table.schema(), 0), null);
+    }
+  }
+
+  void load(Request request, RespWriter out) {
+    LoadArguments arguments = LoadArguments.parse(request);
+    Entry entry = request.key(1);
+    boolean exists = request.db().write(entry);
+    TableValue table = exists ? TableAccess.table(request, entry) : null;
+    if (exists && table == null) {
+      return;
+    }
+    if (!exists && arguments.mustExist()) {
+      throw new CommandError(Errors.NO_SUCH_KEY);
+    }
+    request.reserve(request.byteCount());
+    Definition definition = table == null ? null : Definition.of(table.version());
+    ByteSource data = ByteSource.of(request.retain(arguments.data()));
+    Query query = tables.query(MILLIS_MAX);
+
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> read(data, arguments, definition, query),
+        (again, to, loaded) -> finishLoad(again, to, loaded, definition));
+  }
+
+  private static Loaded read(
+      ByteSource data, LoadArguments arguments, @Nullable Definition old, Query query) {
+    LoadOptions options = arguments.options();
+    TableFile file = TableFile.open(data, options, query.memory(), query::check);
+    Definition definition = old == null ? new Definition(options.schemaFor(file)) : old;
+    Schema columns = definition.schema();
+    options.checkTypes(columns);
+    TableLog.Insertion insertion =
+        TableLog.Insertion.of(query, rows -> file.read(columns, rows::add));
+    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query);
+  }
+
+  static void finishLoad(Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
+    Entry entry = request.key(1);
+    boolean exists = request.db().write(entry);
+    TableValue table = exists ? TableAccess.table(request, entry) : null;
+    if (exists && table == null) {
+      return;
+    }
+    Definition now = table == null ? null : Definition.of(table.version());
+    if (loaded.whole != null && Objects.equals(now, old)) {
+      checkSize(request, loaded.whole.table.bytes());
+      store(request, 1, loaded.whole, true);
+    } else if (loaded.part != null
+        && table != null
+        && old != null
+        && table.schema().equals(old.schema())) {
+      insert(request, table, loaded.part, loaded.rows);
+    } else {
+      throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
+    }
+    out.integer(loaded.rows);
+  }
+
+  // ---- rows that are there
+
+  /** A change of the rows that a table has. */
+  interface Change {
+    /** Takes what it needs under the command's locks, and returns the work to do without them. */
+    Supplier<TableUpdates.Change> prepare(Request request, TableValue table, Query query);
+  }
+
+  /** The part that changes some rows, and perhaps a compact table to store instead. */
+  private record Changed(Part part, long rows, Optional<Built> remainder) {}
+
+  void delete(Request request, RespWriter out) {
+    if (request.argc() != 4 || !request.is(2, "where")) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Change change = new Edit(TableArguments.text(request, 3), null);
+    change(request, change, true, tables.query(MILLIS_MAX));
+  }
+
+  void update(Request request, RespWriter out) {
+    if (!request.is(2, "set")) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    int columns = (int) TableArguments.number(request, 3, 1, Schema.COLUMNS_MAX);
+    int end = 4 + 2 * columns;
+    boolean all = request.argc() == end;
+    if (!all && (request.argc() != end + 2 || !request.is(end, "where"))) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Map<String, String> values = new LinkedHashMap<>();
+    for (int i = 4; i < end; i += 2) {
+      values.put(TableArguments.text(request, i), TableArguments.text(request, i + 1));
+    }
+    Change change = new Edit(all ? null : TableArguments.text(request, end + 1), values);
+    change(request, change, true, tables.query(MILLIS_MAX));
+  }
+
+  /**
+   * Changes rows of a table as it is now.
+   *
+   * @param mayCompact whether a table that has become much larger than its rows is compacted first
+   */
+  void change(Request request, Change change, boolean mayCompact, Query query) {
+    TableValue table = find(request);
+    if (mayCompact && table.version().isLoose()) {
+      compact(request, table, query, (again, to) -> change(again, change, false, query));
+      return;
+    }
+    Supplier<TableUpdates.Change> work = change.prepare(request, table, query);
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> {
+          TableUpdates.Change rows = work.get();
+          return new Changed(
+              table.decode(TableLog.change(rows.deleted(), rows.inserted())),
+              rows.deleted().length,
+              remainder(table, rows, query));
+        },
+        (again, to, changed) -> {
+          TableValue now = find(again);
+          if (!now.hasOnlyGrownSince(table)) {
+            change(again, change, mayCompact, query);
+          } else {
+            boolean isReplaced =
+                changed.remainder.isPresent()
+                    && replace(again, table, changed.remainder.get(), query);
+            if (!isReplaced && changed.rows > 0) {
+              append(again, now, changed.part);
+            }
+            to.integer(changed.rows);
+          }
+        });
+  }
+
+  /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
+  private void compact(Request request, TableValue table, Query query, CommandHandler then) {
+    Table old = table.version();
+    if (table.bytes() > tables.availableBytes() / 3) {
+      relocateSparseGroup(request, table, query, then);
+      return;
+    }
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> rewritten(old, old.snapshot(), query),
+        (again, to, built) -> {
+          TableValue now = find(again);
+          if (built.isEmpty()) {
+            relocateSparseGroup(again, now, query, then);
+            return;
+          }
+          replace(again, table, built.get(), query);
+          then.handle(again, to);
+        });
+  }
+
+  /**
+   * What a deletion leaves of a table, if most rows are then deleted and there is room. Compacting
+   * afterwards could fail a command that has already had its effect.
+   */
+  private Optional<Built> remainder(TableValue table, TableUpdates.Change change, Query query) {
+    Table old = table.version();
+    long left = old.snapshot().rows() - change.deleted().length;
+    long held = old.snapshot().groups().stream().mapToLong(RowGroup::size).sum();
+    boolean pays =
+        change.deleted().length > 0 && change.inserted().size() == 0 && left > 0 && 2 * left < held;
+    return pays && table.bytes() / held * left <= tables.availableBytes() / 3
+        ? rewritten(old, old.snapshot().without(change.deleted()), query)
+        : Optional.empty();
+  }
+
+  private static Optional<Built> rewritten(Table old, TableSnapshot rows, Query query) {
+    return ifMemory(
+        () ->
+            Built.of(
+                Definition.of(old),
+                TableLog.insertions(rows, 0, query.memory(), query::check),
+                query::check));
+  }
+
+  /** Stores a rewritten table; false if too much has happened to the old one, or room is short. */
+  private static boolean replace(Request request, TableValue old, Built built, Query query) {
+    TableValue now = find(request);
+    long firstRow = old.version().nextRow();
+    if (!now.hasOnlyGrownSince(old) || now.version().nextRow() - firstRow > MOVED_ROWS_MAX) {
+      return false;
+    }
+    Optional<Built> whole =
+        ifMemory(() -> withRowsSince(built, now.version(), firstRow, query))
+            .filter(all -> tryReserveForLog(request, all.loggedBytes()));
+    query.memory().releaseAll();
+    whole.ifPresent(all -> store(request, keyOf(request), all, true));
+    return whole.isPresent();
+  }
+
+  private static Built withRowsSince(Built built, Table now, long firstRow, Query query) {
+    TableValue all = built.table;
+    List<byte[]> parts = new ArrayList<>(built.parts);
+    for (byte[] part : TableLog.insertions(now.snapshot(), firstRow, query.memory(), () -> {})) {
+      all = all.with(all.decode(part));
+      parts.add(part);
+    }
+    return new Built(all, parts);
+  }
+
+  /**
+   * Compacts a table of which there is no room for a copy: group by group, as far as there is room.
+   */
+  private void relocateSparseGroup(
+      Request request, TableValue table, Query query, CommandHandler then) {
+    List<RowGroup> groups = table.version().snapshot().groups();
+    Optional<RowGroup> sparse =
+        groups.stream()
+            .limit(Math.max(0, groups.size() - 1))
+            .filter(group -> group.live() < group.size() * 0.75)
+            .findFirst();
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () ->
+            sparse.flatMap(
+                group ->
+                    ifMemory(
+                        () ->
+                            table.decode(
+                                TableLog.relocation(group, table.schema(), query.memory())))),
+        (again, to, part) -> {
+          TableValue now = find(again);
+          if (part.isPresent()
+              && tryReserveForLog(again, part.get().bytes().length)
+              && now.hasOnlyGrownSince(table)) {
+            relocateSparseGroup(again, append(again, now, part.get()), query, then);
+          } else {
+            then.handle(again, to);
+          }
+        });
+  }
+
+  /** Compaction is optional: a lack of memory must not keep rows from being deleted. */
+  private static <T> Optional<T> ifMemory(Supplier<T> work) {
+    try {
+      return Optional.of(work.get());
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.MEMORY) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  void optimize(Request request, RespWriter out) {
+    TableValue table = find(request);
+    compact(request, table, tables.query(MILLIS_MAX), (again, to) -> to.ok());
+  }
+
+  // ---- columns
+
+  void alter(Request request, RespWriter out) {
+    TableValue table = find(request);
+    Definition now = Definition.of(table.version());
+    String column = TableArguments.text(request, 3);
+    boolean retypes = request.is(2, "retype");
+    Schema next;
+    if (request.is(2, "add") && request.argc() > 4) {
+      next = TableArguments.added(request, now.schema());
+    } else if (request.is(2, "drop") && request.argc() == 4) {
+      next = now.schema().drop(column);
+    } else if (request.is(2, "rename") && request.argc() == 5) {
+      next = now.schema().rename(column, TableArguments.text(request, 4));
+    } else if (retypes && request.argc() == 5) {
+      next = now.schema().retype(column, Type.parse(TableArguments.text(request, 4)));
+    } else {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    if (!retypes) {
+      define(request, out, table, now.with(next));
+      return;
+    }
+    Query query = tables.query(MILLIS_MAX);
+
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> {
+          table.version().checkRetype(column, next, query::check);
+          return table;
+        },
+        (again, to, checked) -> {
+          TableValue found = find(again);
+          if (checked.equals(found)) {
+            define(again, to, checked, now.with(next));
+          } else {
+            alter(again, to);
+          }
+        });
+  }
+
+  private static void define(Request request, RespWriter out, TableValue table, Definition next) {
+    Set<Integer> left = new HashSet<>(next.indexed());
+    left.removeIf(id -> next.schema().columns().stream().noneMatch(column -> column.id() == id));
+    append(request, table, table.decode(TableLog.definition(next.withIndexes(left))));
+    out.ok();
+  }
+
+  static void index(Request request, RespWriter out) {
+    boolean drops = request.argc() == 4 && request.is(3, "drop");
+    if (request.argc() > 3 && !drops) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    TableValue table = find(request);
+    Definition now = Definition.of(table.version());
+    int id = now.schema().column(TableArguments.text(request, 2)).id();
+    Set<Integer> indexed = new HashSet<>(now.indexed());
+    boolean changes = drops ? indexed.remove(id) : indexed.add(id);
+    long withIndex = table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows();
+    if (changes && !drops && withIndex > MemoryCheck.valueBytesMax(request)) {
+      out.error("OOM the table would not fit into maxmemory with this index");
+    } else if (changes) {
+      define(request, out, table, now.withIndexes(indexed));
+    } else {
+      out.ok();
+    }
+  }
+
+  static void pin(Request request, RespWriter out) {
+    boolean isPinned = request.is(2, "gpu");
+    if (!isPinned && !request.is(2, "auto")) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    TableValue table = find(request);
+    Definition now = Definition.of(table.version());
+    if (now.isPinned() == isPinned) {
+      out.ok();
+    } else {
+      define(request, out, table, now.pinned(isPinned));
+    }
+  }
+}

@@ -1,0 +1,143 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.format.ArrowWriter;
+import io.hydrion.module.table.format.CsvWriter;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.protocol.ReplyTooLargeException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+
+/** Results of queries as replies, written on the threads of the queries. */
+final class TableReplies {
+  private TableReplies() {}
+
+  /** How a result is replied. */
+  enum Format {
+    /** Names, types, and rows. */
+    ROWS,
+    /** Names, types, and the values of each column. */
+    COLUMNS,
+    /** A stream of Apache Arrow as one string. */
+    ARROW,
+    /** A header and the rows as one string. */
+    CSV
+  }
+
+  /** Names a result's columns and writes its values. */
+  static void write(Result result, Format format, Query query, RespWriter out) {
+    try {
+      switch (format) {
+        case ROWS -> {
+          head(result, out);
+          out.array(result.rows());
+          for (Result.Page page : result.pages()) {
+            rows(page, query, out);
+          }
+        }
+        case COLUMNS -> {
+          head(result, out);
+          out.array(result.fields().size());
+          for (int i = 0; i < result.fields().size(); i++) {
+            out.array(result.rows());
+            for (Result.Page page : result.pages()) {
+              query.check();
+              for (int row = 0; row < page.size(); row++) {
+                value(out, page.columns().get(i), row);
+              }
+            }
+          }
+        }
+        case ARROW, CSV -> {
+          RespWriter stream = new RespWriter();
+          if (format == Format.ARROW) {
+            ArrowWriter.write(result, asStream(stream, query));
+          } else {
+            CsvWriter.write(result, asStream(stream, query));
+          }
+          out.bulk(stream.bytes(), 0, stream.length());
+        }
+      }
+    } catch (ReplyTooLargeException e) {
+      throw new TableException(TableException.Reason.MEMORY, "no room for the reply");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Unlike a ByteArrayOutputStream, a RespWriter asks the heap before it grows. */
+  private static OutputStream asStream(RespWriter out, Query query) {
+    return new OutputStream() {
+      @Override
+      public void write(int b) {
+        out.raw(new byte[] {(byte) b});
+      }
+
+      @Override
+      public void write(byte[] bytes, int offset, int length) {
+        query.check();
+        out.raw(bytes, offset, length);
+      }
+    };
+  }
+
+  /** Passes on a reply that was written on another thread. */
+  static void copy(RespWriter reply, RespWriter out) {
+    out.raw(reply.bytes(), 0, reply.length());
+  }
+
+  private static void head(Result result, RespWriter out) {
+    out.array(3);
+    out.array(result.fields().size());
+    for (Field field : result.fields()) {
+      out.bulk(Bytes.utf8(field.name()));
+    }
+    out.array(result.fields().size());
+    for (Field field : result.fields()) {
+      out.bulk(field.type().toString());
+    }
+  }
+
+  private static void rows(Result.Page page, Query query, RespWriter out) {
+    for (int row = 0; row < page.size(); row++) {
+      query.check();
+      out.array(page.columns().size());
+      for (Vector column : page.columns()) {
+        value(out, column, row);
+      }
+    }
+  }
+
+  private static void value(RespWriter out, Vector column, int row) {
+    if (column.isNull(row)) {
+      out.nil();
+      return;
+    }
+    switch (column.type().kind()) {
+      case BOOL -> out.bool(column.longs()[row] != 0);
+      case I32, I64 -> out.integer(column.longs()[row]);
+      case F64 -> out.real(column.doubles()[row]);
+      case F32 -> {
+        float value = (float) column.doubles()[row];
+        if (Float.isFinite(value)) {
+          out.real(Float.toString(value)); // fewer digits than the same number as a double
+        } else {
+          out.real(value);
+        }
+      }
+      case DECIMAL, DATE, TIMESTAMP -> out.bulk(ValueText.format(column, row));
+      case TEXT, BYTES -> {
+        StringPool pool = column.pool();
+        out.bulk(pool.bytes(), pool.start(column.entry(row)), pool.length(column.entry(row)));
+      }
+    }
+  }
+}

@@ -1,0 +1,394 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Input;
+import io.hydrion.module.table.expression.ExpressionParser;
+import io.hydrion.module.table.gpu.GpuEngine.Choice;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.AggregateCall.Kind;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.sql.Sql;
+import io.hydrion.module.table.sql.SqlChange;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the arguments of a TABLE.QUERY behind its keys: stages, each of which takes the rows of the
+ * one before, and options. What they mean shows when the tables' columns are known.
+ */
+final class TableStages {
+  /** Plans are gone through by recursion. */
+  private static final int STAGES_MAX = 100;
+
+  /** What a query for a few rows may have, to be answered at once. */
+  private static final int SHORT_STAGES = 4;
+
+  private static final int SHORT_BYTES = 512;
+
+  private static final long TIMEOUT_MILLIS = 30_000;
+
+  /** A step from one plan to the next. */
+  private interface Stage {
+    /**
+     * @param tables the tables that the command names, by their keys
+     */
+    Plan apply(Plan input, Map<String, Plan> tables);
+  }
+
+  /** A statement of SQL, whose rows come in place of the first table's. */
+  private record Statement(String text, List<String> parameters) {
+    Plan plan(List<Plan.Scan> tables, Query query) {
+      return Sql.plan(text, tables, parameters, query.now(), query::check);
+    }
+  }
+
+  /** An expression, and the name its values get. */
+  private record Item(String text, @Nullable String name) {
+    Expression of(Plan input) {
+      return ExpressionParser.parse(text, input::column);
+    }
+
+    String name(Plan input, Expression e) {
+      return name != null
+          ? name
+          : e instanceof Input column ? input.fields().get(column.column()).name() : text;
+    }
+  }
+
+  private record Reduction(Kind kind, boolean distinct, Item of) {
+    AggregateCall call(Plan input) {
+      boolean rows = of.text.equals("*");
+      return new AggregateCall(kind, rows ? null : of.of(input), distinct);
+    }
+
+    String name() {
+      String function = kind + (distinct ? "_distinct" : "");
+      return of.name != null ? of.name : function.toLowerCase(Locale.ROOT) + "(" + of.text + ")";
+    }
+  }
+
+  private record Order(Item by, boolean descending) {
+    SortKey key(Plan input) {
+      Expression value = by.of(input);
+      return descending ? SortKey.descending(value) : SortKey.ascending(value);
+    }
+  }
+
+  private final Request request;
+  private @Nullable Statement first;
+  private final List<Stage> stages = new ArrayList<>();
+  private int at;
+  private TableReplies.@Nullable Format format;
+  private long cursorRows;
+  private long timeoutMillis = TIMEOUT_MILLIS;
+  private Choice device = Choice.AUTO;
+
+  private TableStages(Request request, int at) {
+    this.request = request;
+    this.at = at;
+  }
+
+  /**
+   * Reads all arguments from a position on.
+   *
+   * @throws TableException when they make no sense
+   */
+  static TableStages parse(Request request, int at) {
+    return new TableStages(request, at).parse();
+  }
+
+  /** Reads a statement of SQL and what comes behind it. */
+  static TableStages parseSql(Request request, int at) {
+    TableStages all = new TableStages(request, at);
+    all.sql();
+    return all.parse();
+  }
+
+  private TableStages parse() {
+    while (at < request.argc()) {
+      next();
+      if (stages.size() > STAGES_MAX) {
+        throw TableException.invalid("a query has at most %d stages", STAGES_MAX);
+      }
+    }
+    return this;
+  }
+
+  TableReplies.Format format() {
+    return format == null ? TableReplies.Format.ROWS : format;
+  }
+
+  /** How many rows are replied at a time; 0: all at once. */
+  long cursorRows() {
+    return cursorRows;
+  }
+
+  /** The statement, which must change a table. */
+  SqlChange change() {
+    if (first == null || !stages.isEmpty() || hasReplyOptions()) {
+      throw TableException.invalid("stages, FORMAT and WITHCURSOR go only with a query");
+    }
+    return SqlChange.parse(first.text, first.parameters);
+  }
+
+  /** Whether there are options on how to reply. */
+  boolean hasReplyOptions() {
+    return format != null || cursorRows > 0;
+  }
+
+  Choice device() {
+    return device;
+  }
+
+  long timeoutMillis() {
+    return timeoutMillis;
+  }
+
+  /**
+   * What the stages make of the first table.
+   *
+   * @param tables scans by their keys
+   */
+  Plan plan(Plan table, Map<String, Plan> tables, Query query) {
+    return apply(first == null ? table : first.plan(scans(tables), query), tables);
+  }
+
+  private Plan apply(Plan input, Map<String, Plan> tables) {
+    Plan plan = input;
+    for (Stage stage : stages) {
+      plan = stage.apply(plan, tables);
+    }
+    return plan;
+  }
+
+  private static List<Plan.Scan> scans(Map<String, Plan> tables) {
+    return tables.values().stream().map(Plan.Scan.class::cast).toList();
+  }
+
+  /** As {@link #plan}; null unless that takes only microseconds. */
+  @Nullable Plan planIfShort(Plan table, Map<String, Plan> tables, Query query) {
+    if (stages.size() > SHORT_STAGES || request.byteCount() > SHORT_BYTES) {
+      return null;
+    }
+    Plan input =
+        first == null
+            ? table
+            : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
+    return input == null ? null : apply(input, tables);
+  }
+
+  private void next() {
+    if (first == null && stages.isEmpty() && accept("sql")) {
+      sql();
+    } else if (accept("filter")) {
+      String condition = text();
+      stages.add(
+          (input, tables) ->
+              new Plan.Filter(input, ExpressionParser.parse(condition, input::column)));
+    } else if (accept("project")) {
+      project(items());
+    } else if (accept("join")) {
+      join();
+    } else if (accept("groupby")) {
+      group();
+    } else if (accept("sortby")) {
+      sort();
+    } else if (accept("limit")) {
+      long offset = number(0, Long.MAX_VALUE);
+      long count = number(0, Long.MAX_VALUE);
+      stages.add((input, tables) -> new Plan.Limit(input, offset, count));
+    } else if (accept("distinct")) {
+      stages.add((input, tables) -> new Plan.Distinct(input));
+    } else if (accept("format")) {
+      if (accept("arrow")) {
+        format = TableReplies.Format.ARROW;
+      } else if (accept("csv")) {
+        format = TableReplies.Format.CSV;
+      } else if (accept("columns")) {
+        format = TableReplies.Format.COLUMNS;
+      } else {
+        expect("rows");
+        format = TableReplies.Format.ROWS;
+      }
+    } else if (accept("withcursor")) {
+      expect("count");
+      cursorRows = number(1, Integer.MAX_VALUE);
+    } else if (accept("device")) {
+      device = accept("gpu") ? Choice.GPU : accept("cpu") ? Choice.CPU : Choice.AUTO;
+      if (device == Choice.AUTO) {
+        expect("auto");
+      }
+    } else if (accept("timeout")) {
+      timeoutMillis = number(1, Long.MAX_VALUE);
+    } else {
+      throw TableException.invalid("syntax error: '%s' is no stage", request.text(at, 64));
+    }
+  }
+
+  /** A statement, and the values of its parameters. */
+  private void sql() {
+    String statement = text();
+    List<String> parameters = new ArrayList<>();
+    if (accept("params")) {
+      for (long n = number(0, request.argc()); n > 0; n--) {
+        parameters.add(text());
+      }
+    }
+    first = new Statement(statement, parameters);
+  }
+
+  private void project(List<Item> items) {
+    stages.add(
+        (input, tables) -> {
+          List<Expression> values = items.stream().map(item -> item.of(input)).toList();
+          return new Plan.Project(input, values, names(input, items, values));
+        });
+  }
+
+  private static List<String> names(Plan input, List<Item> items, List<Expression> values) {
+    List<String> names = new ArrayList<>();
+    for (int i = 0; i < items.size(); i++) {
+      names.add(items.get(i).name(input, values.get(i)));
+    }
+    return names;
+  }
+
+  private void join() {
+    String name = text();
+    String alias = accept("as") ? text() : name;
+    Plan.JoinKind kind = Plan.JoinKind.INNER;
+    for (Plan.JoinKind other : Plan.JoinKind.values()) {
+      if (accept(other.name())) {
+        kind = other;
+        break;
+      }
+    }
+    expect("on");
+    List<String> left = new ArrayList<>();
+    List<String> right = new ArrayList<>();
+    for (long n = count(1); n > 0; n--) {
+      left.add(text());
+      right.add(text());
+    }
+    Plan.JoinKind how = kind;
+    stages.add(
+        (input, tables) -> {
+          Plan table = tables.get(name);
+          if (table == null) {
+            throw TableException.invalid("'%s' is not among the keys of the query", name);
+          }
+          Plan renamed = rename(input, table, alias);
+          List<String> found =
+              right.stream()
+                  .map(column -> renamed.fields().get(table.column(column).column()).name())
+                  .toList();
+          return Plan.Join.on(input, renamed, how, left, found);
+        });
+  }
+
+  /** Puts an alias before the names of columns that the other side has too. */
+  private static Plan rename(Plan left, Plan right, String alias) {
+    List<String> names = new ArrayList<>();
+    for (var field : right.fields()) {
+      boolean isTaken =
+          left.fields().stream().anyMatch(other -> other.name().equalsIgnoreCase(field.name()));
+      names.add(isTaken ? alias + "." + field.name() : field.name());
+    }
+    return new Plan.Project(right, right.columns(), names);
+  }
+
+  private void group() {
+    List<Item> keys = items();
+    List<Reduction> reductions = new ArrayList<>();
+    while (accept("reduce")) {
+      String function = text().toUpperCase(Locale.ROOT);
+      boolean distinct = function.equals("COUNT_DISTINCT");
+      reductions.add(new Reduction(distinct ? Kind.COUNT : kind(function), distinct, item()));
+    }
+    stages.add(
+        (input, tables) -> {
+          List<Expression> values = keys.stream().map(item -> item.of(input)).toList();
+          List<String> names = new ArrayList<>(names(input, keys, values));
+          reductions.forEach(reduction -> names.add(reduction.name()));
+          List<AggregateCall> calls = reductions.stream().map(r -> r.call(input)).toList();
+          return new Plan.Aggregate(input, values, calls, names);
+        });
+  }
+
+  private static Kind kind(String function) {
+    for (Kind kind : Kind.values()) {
+      if (kind.name().equals(function)) {
+        return kind;
+      }
+    }
+    throw TableException.invalid(
+        "unknown function '%s': there are COUNT, COUNT_DISTINCT, SUM, MIN, MAX, AVG", function);
+  }
+
+  private void sort() {
+    List<Order> orders = new ArrayList<>();
+    for (long n = count(1); n > 0; n--) {
+      Item by = new Item(text(), null);
+      boolean descending = accept("desc");
+      if (!descending) {
+        boolean unused = accept("asc");
+      }
+      orders.add(new Order(by, descending));
+    }
+    stages.add(
+        (input, tables) ->
+            new Plan.Sort(input, orders.stream().map(order -> order.key(input)).toList()));
+  }
+
+  // ---- arguments
+
+  private boolean accept(String word) {
+    boolean is = at < request.argc() && request.is(at, word.toLowerCase(Locale.ROOT));
+    at += is ? 1 : 0;
+    return is;
+  }
+
+  private void expect(String word) {
+    if (!accept(word)) {
+      throw TableException.invalid(
+          "syntax error: %s is expected, not '%s'",
+          word.toUpperCase(Locale.ROOT), at < request.argc() ? request.text(at, 64) : "");
+    }
+  }
+
+  private String text() {
+    if (at == request.argc()) {
+      throw TableException.invalid("syntax error: an argument is missing");
+    }
+    return TableArguments.text(request, at++);
+  }
+
+  private long number(long low, long high) {
+    return TableArguments.number(request, at++, low, high);
+  }
+
+  /** How many items follow; a relation can't have more columns. */
+  private long count(long low) {
+    return number(low, Plan.COLUMNS_MAX);
+  }
+
+  private List<Item> items() {
+    List<Item> items = new ArrayList<>();
+    for (long n = count(0); n > 0; n--) {
+      items.add(item());
+    }
+    return items;
+  }
+
+  private Item item() {
+    String text = text();
+    return new Item(text, accept("as") ? text() : null);
+  }
+}

@@ -1,0 +1,148 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.StringPool;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.format.TableCodec;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.store.object.ModuleOutput;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.OutputStream;
+
+/**
+ * A table as the value of a key. Immutable: each change stores a successor, which shares the
+ * unchanged rows, so queries and snapshots need no copy.
+ *
+ * @param lineage shared by versions between which rows have only been inserted
+ */
+public record TableValue(Table version, Object lineage) implements ObjectValue {
+  public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
+
+  TableValue(Table version) {
+    this(version, new Object());
+  }
+
+  private static final class Loader implements ObjectType.Loader {
+    @Override
+    public ObjectValue load(ModuleInput in, long bytesMax) throws IOException {
+      try {
+        return new TableValue(
+            TableCodec.load(
+                in.chunks(),
+                bytes -> {
+                  if (bytes > bytesMax) {
+                    throw new NoMemoryException("the table would not fit into maxmemory");
+                  }
+                }));
+      } catch (TableException e) {
+        checkHeap(e);
+        throw new IOException(e.getMessage(), e);
+      }
+    }
+  }
+
+  /** Reports a full heap as the store does, so that replicas do not diverge. */
+  static void checkHeap(TableException failure) {
+    if (failure.reason() == TableException.Reason.MEMORY) {
+      throw NoMemoryException.forWork(0);
+    }
+  }
+
+  Schema schema() {
+    return version.schema();
+  }
+
+  TableLog.Part decode(byte[] part) {
+    return TableLog.decode(part, schema(), version.nextRow());
+  }
+
+  /** The table after a change. */
+  TableValue with(TableLog.Part part) {
+    try {
+      Table.Successor next = version.next();
+      part.change().accept(next);
+      return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
+    } catch (TableException e) {
+      checkHeap(e);
+      throw e;
+    }
+  }
+
+  /** The table after a change that has been logged. */
+  TableValue withLogged(byte[] part) {
+    try {
+      return with(decode(part));
+    } catch (TableException e) {
+      checkHeap(e);
+      throw e;
+    }
+  }
+
+  /** Whether nothing but insertions has happened since an earlier version. */
+  boolean hasOnlyGrownSince(TableValue earlier) {
+    return lineage == earlier.lineage;
+  }
+
+  @Override
+  public ObjectType type() {
+    return TYPE;
+  }
+
+  @Override
+  public long bytes() {
+    return version.memoryBytes();
+  }
+
+  @Override
+  public void save(ModuleOutput out) throws IOException {
+    out.chunks(bytes -> TableCodec.save(version, bytes));
+  }
+
+  @Override
+  public ObjectValue copy() {
+    return new TableValue(version);
+  }
+
+  @Override
+  public void digest(OutputStream out) throws IOException {
+    out.write(TableLog.definition(TableLog.Definition.of(version)));
+    Scratch scratch = new Scratch();
+    for (Column column : schema().columns()) {
+      for (RowGroup group : version.snapshot().groups()) {
+        for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+          Scratch.Mark mark = scratch.mark();
+          Vector values =
+              group.read(column, from, Math.min(Scratch.ROWS, group.size() - from), scratch);
+          for (int i = 0; i < values.size(); i++) {
+            if (!group.isDeleted(from + i)) {
+              digest(values, i, out);
+            }
+          }
+          scratch.release(mark);
+        }
+      }
+    }
+  }
+
+  private static void digest(Vector values, int row, OutputStream out) throws IOException {
+    if (values.isNull(row) || values.type().storage() != Type.Storage.BYTES) {
+      out.write(Bytes.of("[" + values.get(row) + "]"));
+    } else {
+      StringPool pool = values.pool();
+      int entry = values.entry(row);
+      out.write(Bytes.of(pool.length(entry) + ":"));
+      out.write(pool.bytes(), pool.start(entry), pool.length(entry));
+    }
+  }
+}

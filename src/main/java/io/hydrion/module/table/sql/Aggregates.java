@@ -1,0 +1,201 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.AggregateCall.Kind;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.SortKey;
+import java.util.List;
+import org.apache.calcite.sql.SqlAggFunction;
+import org.apache.calcite.sql.SqlFunctionCategory;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.type.OperandTypes;
+import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlOperandTypeChecker;
+import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeFamily;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeTransforms;
+import org.apache.calcite.util.Optionality;
+
+/** The aggregate functions that we declare to Calcite, and the translation of all of them. */
+final class Aggregates {
+  /** Ends the name of a percentile that counts from the largest value. */
+  static final String DESCENDING = " DESC";
+
+  /** Ends the name of a function over a frame: Calcite does not see that one may be empty. */
+  static final String OF_FRAME = " OVER";
+
+  private static final SqlOperandTypeChecker ANY_AND_FRACTION =
+      OperandTypes.family(SqlTypeFamily.ANY, SqlTypeFamily.NUMERIC);
+  private static final SqlOperandTypeChecker ANY_AND_SEPARATOR =
+      OperandTypes.family(List.of(SqlTypeFamily.ANY, SqlTypeFamily.CHARACTER), i -> i == 1);
+
+  static final List<SqlOperator> OWN =
+      List.of(
+          statistic("VARIANCE", Kind.VAR_SAMP),
+          statistic("VAR_SAMP", Kind.VAR_SAMP),
+          statistic("VAR_POP", Kind.VAR_POP),
+          statistic("STDDEV", Kind.VAR_SAMP),
+          statistic("STDDEV_SAMP", Kind.VAR_SAMP),
+          statistic("STDDEV_POP", Kind.VAR_POP),
+          statistic("MEDIAN", Kind.PERCENTILE_CONT),
+          statistic("AVG" + OF_FRAME, Kind.AVG),
+          new Own("SUM" + OF_FRAME, Kind.SUM, ReturnTypes.AGG_SUM, OperandTypes.NUMERIC),
+          new Own("MIN" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("MAX" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("BOOL_AND" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
+          new Own("BOOL_OR" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
+          continuous("QUANTILE_CONT"),
+          continuous("QUANTILE_CONT" + DESCENDING),
+          discrete("QUANTILE_DISC"),
+          discrete("QUANTILE_DISC" + DESCENDING),
+          new Own("STRING_AGG", Kind.STRING_AGG, ReturnTypes.VARCHAR, ANY_AND_SEPARATOR),
+          new Own("LISTAGG", Kind.STRING_AGG, ReturnTypes.VARCHAR, ANY_AND_SEPARATOR));
+
+  private Aggregates() {}
+
+  /** A function that Calcite neither expands nor simplifies. */
+  private static final class Own extends SqlAggFunction {
+    final Kind ours;
+
+    Own(String name, Kind ours, SqlReturnTypeInference type, SqlOperandTypeChecker operands) {
+      super(
+          name,
+          null,
+          SqlKind.OTHER_FUNCTION,
+          type.andThen(SqlTypeTransforms.FORCE_NULLABLE),
+          Operators.parameters(
+              List.of(
+                  SqlTypeName.DOUBLE,
+                  ours == Kind.STRING_AGG ? SqlTypeName.VARCHAR : SqlTypeName.DOUBLE)),
+          operands,
+          SqlFunctionCategory.SYSTEM,
+          false,
+          false,
+          ours == Kind.STRING_AGG ? Optionality.OPTIONAL : Optionality.FORBIDDEN);
+      this.ours = ours;
+    }
+  }
+
+  private static Own statistic(String name, Kind kind) {
+    return new Own(name, kind, ReturnTypes.DOUBLE, OperandTypes.NUMERIC);
+  }
+
+  private static Own continuous(String name) {
+    return new Own(name, Kind.PERCENTILE_CONT, ReturnTypes.DOUBLE, OperandTypes.NUMERIC_NUMERIC);
+  }
+
+  private static Own discrete(String name) {
+    return new Own(name, Kind.PERCENTILE_DISC, ReturnTypes.ARG0, ANY_AND_FRACTION);
+  }
+
+  static SqlOperator named(String name) {
+    return OWN.stream().filter(own -> own.getName().equals(name)).findAny().orElseThrow();
+  }
+
+  /**
+   * Our call for one of Calcite's.
+   *
+   * @param a the arguments, over the columns of {@code input}
+   */
+  static AggregateCall call(
+      SqlOperator function, List<Expression> a, boolean distinct, List<SortKey> order, Plan input) {
+    Kind kind = kind(function);
+    Expression second = a.size() > 1 ? a.get(1) : null;
+    Literal parameter =
+        switch (kind) {
+          case PERCENTILE_CONT, PERCENTILE_DISC ->
+              second == null ? Expressions.literal(0.5) : fraction(second, input);
+          case STRING_AGG ->
+              second == null ? Expressions.literal(",") : constant(second, Type.TEXT, input);
+          default -> null;
+        };
+    if (parameter == null && (second != null || !order.isEmpty())) {
+      throw Scalars.unsupported(function.getName() + " with several arguments or an order");
+    }
+    if (a.isEmpty()) {
+      return AggregateCall.count();
+    }
+    Expression argument = a.getFirst();
+    Type type =
+        switch (kind) {
+          case VAR_SAMP, VAR_POP, PERCENTILE_CONT -> Type.F64;
+          case STRING_AGG -> Type.TEXT;
+          default -> argument.type();
+        };
+    List<SortKey> keys =
+        function.getName().endsWith(DESCENDING) ? List.of(SortKey.descending(argument)) : order;
+    return new AggregateCall(kind, Expressions.cast(argument, type), distinct, parameter, keys);
+  }
+
+  private static Kind kind(SqlOperator function) {
+    if (function instanceof Own own) {
+      return own.ours;
+    }
+    return switch (function.getKind()) {
+      case COUNT -> Kind.COUNT;
+      case SUM, SUM0 -> Kind.SUM;
+      case MIN, ANY_VALUE -> Kind.MIN;
+      case MAX -> Kind.MAX;
+      case AVG -> Kind.AVG;
+      case SINGLE_VALUE -> Kind.SINGLE;
+      default -> throw Scalars.unsupported(function.getName());
+    };
+  }
+
+  /** The result of a function, from that of our call for it. */
+  static Expression result(SqlOperator function, Expression value) {
+    if (function.getKind() == SqlKind.SUM0) {
+      return Expressions.coalesce(
+          List.of(value, Expressions.cast(Expressions.literal(0), value.type())));
+    }
+    return function.getName().startsWith("STDDEV") ? Expressions.call(Function.SQRT, value) : value;
+  }
+
+  private static Literal fraction(Expression e, Plan input) {
+    Literal constant = constant(e, Type.F64, input);
+    if (constant.value() instanceof Double share && share >= 0 && share <= 1) {
+      return constant;
+    }
+    throw TableException.invalid("the fraction of a percentile is between 0 and 1");
+  }
+
+  /** The value of an argument that must be the same for all rows. Calcite makes it a column. */
+  static Literal constant(Expression e, Type type, Plan input) {
+    if (!(origin(e, input) instanceof Literal constant) || constant.value() == null) {
+      throw TableException.invalid(
+          "a fraction, separator or count of rows must be a constant, and not NULL");
+    }
+    return (Literal) Expressions.cast(constant, type);
+  }
+
+  /** The constant that a column has, or else any other expression. */
+  private static Expression origin(Expression e, Plan input) {
+    if (!(e instanceof Expression.Input column)) {
+      return Rewriter.fold(e);
+    }
+    if (input instanceof Plan.Project project) {
+      return origin(project.expressions().get(column.column()), project.input());
+    }
+    int i = column.column();
+    for (Plan below : input.inputs()) {
+      boolean keepsColumns =
+          input instanceof Plan.Filter
+              || input instanceof Plan.Window
+              || (input instanceof Plan.Join join && join.kind() == Plan.JoinKind.INNER);
+      if (keepsColumns && i >= 0 && i < below.fields().size()) {
+        return origin(below.column(i), below);
+      }
+      i -= below.fields().size();
+    }
+    return e;
+  }
+}

@@ -1,0 +1,190 @@
+package io.hydrion.module.table.sql;
+
+import com.google.common.collect.ImmutableList;
+import io.hydrion.module.table.data.TableException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.calcite.plan.RelOptCluster;
+import org.apache.calcite.prepare.Prepare;
+import org.apache.calcite.rel.RelHomogeneousShuttle;
+import org.apache.calcite.rel.RelNode;
+import org.apache.calcite.rel.core.AggregateCall;
+import org.apache.calcite.rel.core.CorrelationId;
+import org.apache.calcite.rel.core.Filter;
+import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.core.RelFactories;
+import org.apache.calcite.rel.logical.LogicalProject;
+import org.apache.calcite.rex.RexDynamicParam;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexShuttle;
+import org.apache.calcite.rex.RexSubQuery;
+import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.validate.AggregatingSelectScope;
+import org.apache.calcite.sql.validate.SqlQualified;
+import org.apache.calcite.sql.validate.SqlValidator;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.apache.calcite.sql2rel.SqlToRelConverter;
+import org.apache.calcite.util.ImmutableBitSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calcite's translation of a query into a plan, with our own for subqueries that use group keys.
+ */
+final class Converter extends SqlToRelConverter {
+  /*
+   * Of the keys that the subqueries of a grouped query name, Calcite finds only the first in the
+   * grouped row, and reads other columns for the rest. So it does not get to see them: each is a
+   * parameter with a negative number until the grouped query has been converted.
+   */
+
+  /** A grouped query that is being converted. */
+  private static final class Grouping {
+    final Blackboard board;
+    final SqlSelect select;
+
+    /** The column of the grouped row for each parameter. */
+    final Map<Integer, Integer> columns = new HashMap<>();
+
+    /** Null while the keys and the arguments of aggregates are converted. */
+    @Nullable RelNode aggregate;
+
+    Grouping(Blackboard board, SqlSelect select) {
+      this.board = board;
+      this.select = select;
+    }
+  }
+
+  private final Deque<Grouping> groupings = new ArrayDeque<>();
+  private int lastParameter;
+
+  Converter(
+      SqlValidator validator, Prepare.CatalogReader catalog, RelOptCluster cluster, Config config) {
+    super(
+        (type, query, path, view) -> {
+          throw new IllegalArgumentException("there are no views");
+        },
+        validator,
+        catalog,
+        cluster,
+        Operators::convertlet,
+        config);
+  }
+
+  @Override
+  protected void convertAgg(
+      Blackboard board, SqlSelect select, List<SqlNode> order, List<SqlNode> extra) {
+    Grouping grouping = new Grouping(board, select);
+    groupings.push(grouping);
+    super.convertAgg(board, select, order, extra);
+    groupings.pop();
+    if (!grouping.columns.isEmpty()) {
+      board.setRoot(correlate(board.root(), grouping), false);
+    }
+  }
+
+  @Override
+  protected RelNode createAggregate(
+      Blackboard board,
+      ImmutableBitSet keys,
+      ImmutableList<ImmutableBitSet> sets,
+      List<AggregateCall> calls) {
+    RelNode aggregate = super.createAggregate(board, keys, sets, calls);
+    if (groupings.peek() instanceof Grouping grouping && grouping.board == board) {
+      grouping.aggregate = aggregate;
+    }
+    return aggregate;
+  }
+
+  @Override
+  protected @Nullable RexNode convertExtendedExpression(SqlNode node, Blackboard board) {
+    if (!(node instanceof SqlIdentifier name)
+        || name.isStar()
+        || board.getValidator().makeNullaryCall(name) != null) {
+      return null;
+    }
+    for (Grouping grouping : groupings) {
+      if (grouping.aggregate != null && grouping.board != board) {
+        SqlQualified column = board.scope.fullyQualify(name);
+        if (belongsTo(grouping.select, column, board.scope)) {
+          int key = keyOf(grouping, column.identifier);
+          grouping.columns.put(--lastParameter, key);
+          return rexBuilder.makeDynamicParam(
+              grouping.aggregate.getRowType().getFieldList().get(key).getType(), lastParameter);
+        }
+      }
+    }
+    return null;
+  }
+
+  private boolean belongsTo(SqlSelect select, SqlQualified column, SqlValidatorScope scope) {
+    SqlValidatorScope.ResolvedImpl table = new SqlValidatorScope.ResolvedImpl();
+    scope.resolve(column.prefix(), catalogReader.nameMatcher(), false, table);
+    return table.count() == 1 && table.only().scope.getNode() == select;
+  }
+
+  private static int keyOf(Grouping grouping, SqlIdentifier column) {
+    int key =
+        grouping.board.getValidator().getSelectScope(grouping.select)
+                instanceof AggregatingSelectScope scope
+            ? scope.resolved.get().lookupGroupingExpr(column)
+            : -1;
+    if (key < 0) {
+      throw TableException.invalid("a subquery uses '%s', which is not being grouped", column);
+    }
+    return key;
+  }
+
+  /** Lets the select list and the HAVING above an aggregate pass its rows to their subqueries. */
+  private RelNode correlate(RelNode node, Grouping grouping) {
+    if (node == grouping.aggregate || !(node instanceof Project || node instanceof Filter)) {
+      return node;
+    }
+    RelNode input = correlate(node.getInput(0), grouping);
+    CorrelationId row = cluster.createCorrel();
+    Binder binder = new Binder(grouping, rexBuilder.makeCorrel(input.getRowType(), row));
+    RelNode bound = node.accept(binder);
+    Set<CorrelationId> rows = binder.hasBound ? Set.of(row) : node.getVariablesSet();
+    return bound instanceof Project project
+        ? LogicalProject.create(input, List.of(), project.getProjects(), project.getRowType(), rows)
+        : RelFactories.DEFAULT_FILTER_FACTORY.createFilter(
+            input, ((Filter) bound).getCondition(), rows);
+  }
+
+  /** Replaces the parameters of a grouping, in subqueries of any depth. */
+  private final class Binder extends RexShuttle {
+    private final Grouping grouping;
+    private final RexNode row;
+    boolean hasBound;
+
+    Binder(Grouping grouping, RexNode row) {
+      this.grouping = grouping;
+      this.row = row;
+    }
+
+    @Override
+    public RexNode visitDynamicParam(RexDynamicParam parameter) {
+      Integer column = grouping.columns.get(parameter.getIndex());
+      hasBound |= column != null;
+      return column == null ? parameter : rexBuilder.makeFieldAccess(row, column);
+    }
+
+    @Override
+    public RexNode visitSubQuery(RexSubQuery subquery) {
+      RelNode rows =
+          subquery.rel.accept(
+              new RelHomogeneousShuttle() {
+                @Override
+                public RelNode visit(RelNode node) {
+                  return super.visit(node).accept(Binder.this);
+                }
+              });
+      return super.visitSubQuery(subquery.clone(rows));
+    }
+  }
+}

@@ -1,0 +1,251 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.util.text.Printable;
+import java.math.BigDecimal;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.calcite.avatica.util.TimeUnit;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlIntervalLiteral;
+import org.apache.calcite.sql.SqlIntervalQualifier;
+import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNumericLiteral;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An interval of a statement, as expressions for its three parts; a part that it lacks is null. No
+ * column has intervals, so the syntax alone tells what is one. See decision 152.
+ */
+record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlNode micros) {
+  private static final SqlParserPos NOWHERE = SqlParserPos.ZERO;
+  private static final Interval NONE = new Interval(null, null, null);
+  private static final int TEXT_MAX = 200;
+  private static final int DIGITS = 9;
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("HH:mm:ss.SSS", Locale.ROOT);
+  private static final String NUMBER = "[+-]?\\d+(?:\\.\\d+)?";
+  private static final Pattern PART =
+      Pattern.compile("\\s*(?:([+-]?\\d+:[\\d:.]+)|(" + NUMBER + ")\\s*([A-Za-z]+))\\s*");
+  private static final Pattern FIELD = Pattern.compile("\\d+(?:\\.\\d+)?");
+
+  /** The fields of intervals such as {@code '1 2:03' DAY TO MINUTE}. */
+  private static final List<String> FIELDS =
+      List.of("YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND");
+
+  /** Null if a node is something else. */
+  static @Nullable Interval of(SqlNode node) {
+    if (node instanceof SqlIntervalLiteral literal) {
+      var value = literal.getValueAs(SqlIntervalLiteral.IntervalValue.class);
+      Interval written = parse(value.getIntervalLiteral().strip(), value.getIntervalQualifier());
+      return value.getSign() < 0 ? written.negated() : written;
+    }
+    if (!(node instanceof SqlBasicCall call) || call.operandCount() == 0) {
+      return null;
+    }
+    SqlNode first = call.getOperandList().getFirst();
+    SqlNode last = call.getOperandList().getLast();
+    return switch (call.getKind()) {
+      case INTERVAL -> {
+        String unit = Operators.unit((SqlIntervalQualifier) last);
+        yield first instanceof SqlNumericLiteral n && n.isExact()
+            ? ofUnit(n.getValueAs(BigDecimal.class), unit)
+            : of(BigDecimal.ONE, unit).times(first);
+      }
+      case MINUS_PREFIX -> {
+        Interval positive = of(first);
+        yield positive == null ? null : positive.negated();
+      }
+      case PLUS, MINUS -> {
+        Interval right = signed(call);
+        Interval left = right == null ? null : of(first);
+        yield right == null || left == null ? null : left.plus(right);
+      }
+      case TIMES -> {
+        Interval right = of(last);
+        Interval left = right == null ? of(first) : null;
+        yield right != null ? right.times(first) : left != null ? left.times(last) : null;
+      }
+      default -> null;
+    };
+  }
+
+  /** What a sum or a difference adds to its first operand, if that is an interval. */
+  static @Nullable Interval signed(SqlBasicCall sum) {
+    Interval right = of(sum.getOperandList().getLast());
+    return right == null || sum.getOperator().equals(SqlStdOperatorTable.PLUS)
+        ? right
+        : right.negated();
+  }
+
+  private static Interval parse(String text, SqlIntervalQualifier units) {
+    if (text.isEmpty() || text.length() > TEXT_MAX) {
+      throw unreadable(text);
+    }
+    String first = Operators.unit(units);
+    if (units.getEndUnit() != null) {
+      return fields(text, first, units.getEndUnit().name());
+    }
+    if (text.matches(NUMBER)) {
+      return ofUnit(new BigDecimal(text), first);
+    }
+    Interval sum = NONE;
+    Matcher part = PART.matcher(text);
+    for (int at = 0; at < text.length(); at = part.end()) {
+      if (!first.equals("SECOND") || !part.region(at, text.length()).lookingAt()) {
+        throw unreadable(text);
+      }
+      String time = part.group(1);
+      sum =
+          sum.plus(
+              time == null
+                  ? of(new BigDecimal(part.group(2)), TimeFunctions.unit(part.group(3)))
+                  : fields(
+                      time,
+                      "HOUR",
+                      time.indexOf(':') == time.lastIndexOf(':') ? "MINUTE" : "SECOND"));
+    }
+    return sum;
+  }
+
+  private static Interval fields(String text, String first, String last) {
+    String[] fields = text.replaceFirst("^[+-]", "").split("[-: ]", -1);
+    int start = FIELDS.indexOf(first);
+    if (fields.length != FIELDS.indexOf(last) - start + 1) {
+      throw unreadable(text);
+    }
+    Interval sum = NONE;
+    for (int i = 0; i < fields.length; i++) {
+      if (!FIELD.matcher(fields[i]).matches()) {
+        throw unreadable(text);
+      }
+      BigDecimal n = new BigDecimal(fields[i]);
+      sum = sum.plus(of(text.startsWith("-") ? n.negate() : n, FIELDS.get(start + i)));
+    }
+    return sum;
+  }
+
+  private static TableException unreadable(String text) {
+    return TableException.invalid("'%s' is not a valid interval", Printable.abbreviate(text, 60));
+  }
+
+  /** With the unit outside the quotes, DuckDB and PostgreSQL drop a fraction. */
+  private static Interval ofUnit(BigDecimal n, String unit) {
+    Interval interval = of(n, unit);
+    if (n.stripTrailingZeros().scale() > 0 && !unit.equals("SECOND")) {
+      throw TableException.invalid("a fraction needs its unit in the quotes: INTERVAL '1.5 days'");
+    }
+    return interval;
+  }
+
+  private static Interval of(BigDecimal n, String unit) {
+    int months = TimeFunctions.months(unit);
+    if (months > 0) {
+      return new Interval(whole(n, months, "month"), null, null);
+    }
+    long micros = TimeFunctions.microseconds(unit);
+    return micros >= Times.DAY_US && n.stripTrailingZeros().scale() <= 0
+        ? new Interval(null, whole(n, micros / Times.DAY_US, "day"), null)
+        : new Interval(null, null, whole(n, micros, "microsecond"));
+  }
+
+  private static SqlNode whole(BigDecimal n, long factor, String unit) {
+    try {
+      return number(n.multiply(BigDecimal.valueOf(factor)).longValueExact());
+    } catch (ArithmeticException e) {
+      throw TableException.invalid("an interval has a part of a %s, or too many", unit);
+    }
+  }
+
+  private static SqlNode number(long n) {
+    return SqlLiteral.createExactNumeric(Long.toString(n), NOWHERE);
+  }
+
+  private Interval map(UnaryOperator<SqlNode> by) {
+    return new Interval(
+        months == null ? null : by.apply(months),
+        days == null ? null : by.apply(days),
+        micros == null ? null : by.apply(micros));
+  }
+
+  private Interval negated() {
+    return map(part -> SqlStdOperatorTable.UNARY_MINUS.createCall(NOWHERE, part));
+  }
+
+  private Interval times(SqlNode factor) {
+    return map(part -> SqlStdOperatorTable.MULTIPLY.createCall(NOWHERE, part, factor));
+  }
+
+  private Interval plus(Interval other) {
+    return new Interval(
+        sum(months, other.months), sum(days, other.days), sum(micros, other.micros));
+  }
+
+  private static @Nullable SqlNode sum(@Nullable SqlNode a, @Nullable SqlNode b) {
+    if (a instanceof SqlNumericLiteral x && b instanceof SqlNumericLiteral y) {
+      return whole(x.getValueAs(BigDecimal.class).add(y.getValueAs(BigDecimal.class)), 1, "unit");
+    }
+    return a == null ? b : b == null ? a : SqlStdOperatorTable.PLUS.createCall(NOWHERE, a, b);
+  }
+
+  /** Adds the months, then the days, then the rest. */
+  SqlNode addTo(SqlNode time, SqlParserPos position) {
+    return add(
+        "MICROSECOND",
+        micros,
+        add("DAY", days, add("MONTH", months, time, position), position),
+        position);
+  }
+
+  private static SqlNode add(
+      String unit, @Nullable SqlNode count, SqlNode time, SqlParserPos position) {
+    return count == null
+        ? time
+        : Operators.TIMESTAMPADD.createCall(
+            position, SqlLiteral.createCharString(unit, position), count, time);
+  }
+
+  /** The length in microseconds. */
+  SqlNode length() {
+    SqlNode ofDays =
+        days instanceof SqlNumericLiteral n
+            ? whole(n.getValueAs(BigDecimal.class), Times.DAY_US, "microsecond")
+            : times(number(Times.DAY_US)).days;
+    SqlNode all = sum(ofDays, micros);
+    if (months != null || all == null) {
+      throw TableException.invalid("months have no fixed length: add the interval to a time");
+    }
+    return all;
+  }
+
+  /** The same as one of Calcite's literals, which the bound of a frame must be. */
+  SqlNode literal(SqlParserPos position) {
+    boolean isMonths = days == null && micros == null;
+    SqlNode amount = isMonths ? months : length();
+    long n = amount instanceof SqlNumericLiteral constant ? constant.longValue(true) : -1;
+    if (n < 0 || (!isMonths && n % 1000 != 0)) {
+      throw TableException.invalid("a frame's interval is a constant of months or milliseconds");
+    }
+    if (isMonths) {
+      return SqlLiteral.createInterval(
+          1,
+          Long.toString(n),
+          new SqlIntervalQualifier(TimeUnit.MONTH, DIGITS, null, -1, position),
+          position);
+    }
+    String text = n / Times.DAY_US + " " + TIME.format(Times.dateTime(n % Times.DAY_US));
+    return SqlLiteral.createInterval(
+        1,
+        text,
+        new SqlIntervalQualifier(TimeUnit.DAY, DIGITS, TimeUnit.SECOND, 3, position),
+        position);
+  }
+}

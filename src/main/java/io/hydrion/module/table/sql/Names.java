@@ -1,0 +1,207 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.plan.Plan;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlStarExclude;
+import org.apache.calcite.sql.SqlStarReplace;
+import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.util.SqlShuttle;
+import org.apache.calcite.sql.validate.SelectScope;
+import org.apache.calcite.sql.validate.SqlValidatorUtil;
+import org.jspecify.annotations.Nullable;
+
+/** What the names in one SELECT refer to, where Calcite's rules differ from those of DuckDB. */
+final class Names {
+  private static final Set<SqlKind> DIRECTIONS =
+      Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST);
+  private static final Set<SqlKind> GROUPINGS =
+      Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
+
+  private static final Predicate<String> ALL = name -> true;
+
+  private final Validator validator;
+  private final FromColumns from;
+  private final SelectScope scope;
+
+  Names(Validator validator, SelectScope scope) {
+    this.validator = validator;
+    this.scope = scope;
+    from = new FromColumns(validator, scope);
+  }
+
+  /** A sort key that is only a name means an alias first; a name in an expression a column. */
+  SqlNode sortKey(SqlNode key) {
+    return withoutDirection(key) instanceof SqlIdentifier name && isSelected(name.names.getLast())
+        ? key
+        : qualify(key);
+  }
+
+  private boolean isSelected(String name) {
+    return scope.getNode().getSelectList().stream()
+        .map(SqlValidatorUtil::alias)
+        .anyMatch(name::equalsIgnoreCase);
+  }
+
+  static SqlNode withoutDirection(SqlNode key) {
+    SqlNode value = key;
+    while (value.isA(DIRECTIONS)) {
+      value = ((SqlCall) value).operand(0);
+    }
+    return value;
+  }
+
+  /** In HAVING, a column comes before an alias if it is a key of the groups. */
+  SqlNode having(SqlNode condition, SqlNodeList groups) {
+    List<String> keys = keys(groups).toList();
+    return qualify(
+        condition, name -> keys.stream().anyMatch(name::equalsIgnoreCase) || !isSelected(name));
+  }
+
+  private static Stream<String> keys(SqlNode node) {
+    if (node instanceof SqlIdentifier column) {
+      return Stream.of(column.names.getLast());
+    }
+    return node instanceof SqlNodeList || node.isA(GROUPINGS) || node.getKind() == SqlKind.COALESCE
+        ? parts(node).flatMap(Names::keys)
+        : Stream.empty();
+  }
+
+  /** Puts its table before each column of an expression, so that no alias hides it. */
+  SqlNode qualify(SqlNode expression) {
+    return qualify(expression, ALL);
+  }
+
+  private SqlNode qualify(SqlNode expression, Predicate<String> isMeant) {
+    SqlShuttle qualifier =
+        new SqlShuttle() {
+          @Override
+          public @Nullable SqlNode visit(SqlCall call) {
+            if (!isMeant.equals(ALL) && call.isA(Set.of(SqlKind.FILTER, SqlKind.WITHIN_GROUP))) {
+              return qualify(call); // these parts of an aggregate see rows, not groups
+            }
+            return call.isA(SqlKind.QUERY) ? call : super.visit(call);
+          }
+
+          @Override
+          public SqlNode visit(SqlIdentifier name) {
+            if (!mayBeColumn(name) || !isMeant.test(name.getSimple())) {
+              return name;
+            }
+            SqlNode column = from.find(name);
+            if (column == null || scope.lookupWindow(name.getSimple()) == null) {
+              return column == null ? name : column;
+            }
+            throw TableException.invalid("'%s' is both a window and a column", name);
+          }
+        };
+    return Objects.requireNonNull(expression.accept(qualifier));
+  }
+
+  private boolean mayBeColumn(SqlIdentifier name) {
+    return name.isSimple() && validator.makeNullaryCall(name) == null;
+  }
+
+  /** Resolves the columns of USING and NATURAL joins, which Calcite finds only in some places. */
+  void qualifyCommonColumns() {
+    SqlSelect select = scope.getNode();
+    Set<String> common = from.common();
+    if (common.isEmpty()) {
+      return;
+    }
+    List<SqlNode> items = new ArrayList<>();
+    Set<String> used = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (SqlNode item : select.getSelectList()) {
+      if (item instanceof SqlStarExclude || item instanceof SqlStarReplace) {
+        throw Scalars.unsupported("* EXCLUDE or REPLACE with USING");
+      }
+      if (item instanceof SqlIdentifier star && star.isStar()) {
+        items.addAll(star.names.size() == 1 ? expandStar(used) : List.of(star));
+        continue;
+      }
+      SqlNode value = qualify(SqlUtil.stripAs(item), common::contains);
+      String alias = SqlValidatorUtil.alias(item);
+      if (alias != null) {
+        used.add(alias);
+      }
+      items.add(alias == null ? value : SqlValidatorUtil.addAlias(value, alias));
+    }
+    select.getSelectList().clear(); // in place: the validator holds this list
+    select.getSelectList().addAll(items);
+    if (select.getWhere() != null) {
+      select.setWhere(qualify(select.getWhere(), common::contains));
+    }
+    if (select.getGroup() != null) {
+      select.setGroupBy((SqlNodeList) qualify(select.getGroup(), common::contains));
+    }
+  }
+
+  /** Calcite mixes up the common columns with the items before the star. */
+  private List<SqlNode> expandStar(Set<String> used) {
+    if (used.size() > Plan.COLUMNS_MAX) {
+      throw TableException.invalid("the statement is too complex");
+    }
+    List<SqlNode> items = new ArrayList<>();
+    for (FromColumns.Column column : from.all()) {
+      String name = SqlValidatorUtil.uniquify(column.name(), used, SqlValidatorUtil.EXPR_SUGGESTER);
+      items.add(SqlValidatorUtil.addAlias(SqlNode.clone(column.value()), name));
+    }
+    return items;
+  }
+
+  /**
+   * Refuses an aggregate of only outer columns in a validated clause. By the standard it groups the
+   * rows of the outer query, but Calcite would compute it in this one.
+   */
+  void checkAggregates(@Nullable SqlNode node) {
+    if (node instanceof SqlCall over && over.getKind() == SqlKind.OVER) {
+      return;
+    }
+    if (node instanceof SqlCall call
+        && (call.getOperator().isAggregator()
+            || call.isA(Set.of(SqlKind.FILTER, SqlKind.WITHIN_GROUP)))) {
+      List<SqlNode> sources = sources(call).toList();
+      if (!sources.isEmpty() && sources.stream().allMatch(this::isOuter)) {
+        throw TableException.invalid(
+            "an aggregate in a subquery can't have only columns of the outer query");
+      }
+    } else {
+      parts(node).forEach(this::checkAggregates);
+    }
+  }
+
+  private boolean isOuter(SqlNode source) {
+    return source instanceof SqlIdentifier name
+        && name.names.size() > 1
+        && !name.isStar()
+        && !scope.getChildren().contains(scope.fullyQualify(name).namespace);
+  }
+
+  /** The names and subqueries of an expression. */
+  private static Stream<SqlNode> sources(SqlNode node) {
+    return node instanceof SqlIdentifier || node.isA(SqlKind.QUERY)
+        ? Stream.of(node)
+        : parts(node).flatMap(Names::sources);
+  }
+
+  /** A subquery has none. */
+  private static Stream<SqlNode> parts(@Nullable SqlNode node) {
+    List<SqlNode> parts =
+        node instanceof SqlCall call && !call.isA(SqlKind.QUERY)
+            ? call.getOperandList()
+            : node instanceof SqlNodeList list ? list : List.of();
+    return parts.stream().filter(Objects::nonNull);
+  }
+}

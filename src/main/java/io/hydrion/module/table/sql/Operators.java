@@ -1,0 +1,441 @@
+package io.hydrion.module.table.sql;
+
+import static org.apache.calcite.sql.type.SqlTypeName.BIGINT;
+import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
+import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlBasicFunction;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
+import org.apache.calcite.sql.SqlBinaryOperator;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
+import org.apache.calcite.sql.SqlDataTypeSpec;
+import org.apache.calcite.sql.SqlFunctionCategory;
+import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlIntervalQualifier;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.SqlOperatorBinding;
+import org.apache.calcite.sql.SqlOperatorTable;
+import org.apache.calcite.sql.SqlSyntax;
+import org.apache.calcite.sql.SqlTypeNameSpec;
+import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.fun.SqlFirstLastValueAggFunction;
+import org.apache.calcite.sql.fun.SqlLeadLagAggFunction;
+import org.apache.calcite.sql.fun.SqlLibraryOperators;
+import org.apache.calcite.sql.fun.SqlNthValueAggFunction;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.apache.calcite.sql.type.InferTypes;
+import org.apache.calcite.sql.type.OperandTypes;
+import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlOperandTypeInference;
+import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeFamily;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeTransforms;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.SqlNameMatcher;
+import org.apache.calcite.sql.validate.SqlValidator;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.apache.calcite.sql2rel.SqlRexContext;
+import org.apache.calcite.sql2rel.SqlRexConvertlet;
+import org.apache.calcite.sql2rel.StandardConvertletTable;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The operators and functions of our SQL. Calcite simplifies expressions by its own rules, so each
+ * operator whose result differs in our engine is replaced by one that Calcite knows nothing about.
+ */
+final class Operators implements SqlOperatorTable {
+  /** A cast that only our engine computes. The call has the target type. */
+  static final SqlOperator CAST =
+      SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
+
+  private static final SqlReturnTypeInference REMAINDER_TYPE =
+      ReturnTypes.LEAST_RESTRICTIVE.andThen(SqlTypeTransforms.FORCE_NULLABLE);
+
+  /** Gives an F64 even for integers, and NULL for a divisor of zero. */
+  private static final SqlOperator DIVIDE =
+      division(
+          "/",
+          ReturnTypes.ARG0_INTERVAL
+              .orElse(ReturnTypes.DOUBLE)
+              .andThen(SqlTypeTransforms.FORCE_NULLABLE));
+
+  private static final SqlOperator REMAINDER = division("%", REMAINDER_TYPE);
+
+  private static final SqlOperator DATE_TRUNC =
+      SqlBasicFunction.create(
+          "DATE_TRUNC",
+          ReturnTypes.TIMESTAMP_NULLABLE,
+          OperandTypes.family(SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME));
+
+  /** The units that can be added to a DATE without making it a TIMESTAMP. */
+  private static final Set<String> DATE_UNITS = Set.of("YEAR", "QUARTER", "MONTH", "WEEK", "DAY");
+
+  /** Calcite's own forms of these two count milliseconds. The unit is a string. */
+  static final SqlOperator TIMESTAMPADD =
+      function("TIMESTAMPADD", Operators::shiftedType, 3, VARCHAR, BIGINT, TIMESTAMP);
+
+  static final SqlOperator TIMESTAMPDIFF = difference("TIMESTAMPDIFF");
+
+  static final SqlOperator DATE_PART =
+      function("DATE_PART", Operators::fieldType, 2, VARCHAR, TIMESTAMP);
+
+  /** {@code EXTRACT(EPOCH FROM a - b)}, of two times or of a date and days. */
+  static final SqlOperator EPOCH_OF_MINUS =
+      SqlBasicFunction.create(
+              "$EPOCH_OF_MINUS",
+              ReturnTypes.DOUBLE_NULLABLE,
+              OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.DATETIME)
+                  .or(OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.NUMERIC)))
+          .withOperandTypeInference(parameters(List.of(TIMESTAMP, TIMESTAMP)));
+
+  /** Takes a value, and a NULL of the target type. */
+  static final SqlOperator TRY_CAST =
+      SqlBasicFunction.create(
+          "$TRY_CAST",
+          ReturnTypes.ARG1.andThen(SqlTypeTransforms.FORCE_NULLABLE),
+          OperandTypes.ANY_ANY);
+
+  /** The functions whose times may be written as strings. */
+  private static final Pattern DIFFERENCE = Pattern.compile("(?i)DATE_?DIFF|TIMESTAMPDIFF");
+
+  /** That of a DECIMAL without digits, as in DuckDB. Calcite would round to integers. */
+  private static final int DEFAULT_SCALE = 3;
+
+  private static final List<SqlOperator> OWN =
+      List.of(
+          DIVIDE,
+          REMAINDER,
+          SqlBasicFunction.create("MOD", REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
+              .withOperandTypeInference(InferTypes.FIRST_KNOWN),
+          DATE_TRUNC,
+          TIMESTAMPADD,
+          TIMESTAMPDIFF,
+          difference("DATE_DIFF"),
+          difference("DATEDIFF"),
+          DATE_PART,
+          EPOCH_OF_MINUS,
+          TRY_CAST,
+          function("NOW", ReturnTypes.TIMESTAMP, 0),
+          function("DATE", ReturnTypes.DATE, 1, TIMESTAMP),
+          function("DAY", ReturnTypes.BIGINT, 1, TIMESTAMP),
+          function("LAST_DAY", ReturnTypes.DATE, 1, TIMESTAMP),
+          function("LTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
+          function("RTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
+          function("STRLEN", ReturnTypes.BIGINT, 1, VARCHAR),
+          function("STRPOS", ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR),
+          function("CONTAINS", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR),
+          function("SPLIT_PART", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, BIGINT),
+          function("REGEXP_MATCHES", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_LIKE", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_FULL_MATCH", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
+          function("REGEXP_EXTRACT", ReturnTypes.VARCHAR, 2, VARCHAR, VARCHAR, BIGINT, VARCHAR),
+          function("REGEXP_REPLACE", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, VARCHAR, VARCHAR),
+          edge(SqlKind.FIRST_VALUE),
+          edge(SqlKind.LAST_VALUE),
+          nth(),
+          neighbour(SqlKind.LAG),
+          neighbour(SqlKind.LEAD),
+          SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
+          extreme("GREATEST"),
+          extreme("LEAST"),
+          SqlBasicFunction.create(
+              "LEFT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
+          SqlBasicFunction.create(
+              "RIGHT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
+          SqlLibraryOperators.BOOL_AND,
+          SqlLibraryOperators.BOOL_OR,
+          SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL,
+          SqlLibraryOperators.ENDS_WITH,
+          SqlLibraryOperators.ILIKE,
+          SqlLibraryOperators.LENGTH,
+          SqlLibraryOperators.NOT_ILIKE,
+          SqlLibraryOperators.STARTS_WITH,
+          SqlBasicFunction.create(
+              "SUBSTR",
+              ReturnTypes.VARCHAR_NULLABLE,
+              OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER));
+
+  /** A function that is NULL when an argument is. Those after the required ones may be left out. */
+  private static SqlOperator function(
+      String name, SqlReturnTypeInference type, int required, SqlTypeName... operands) {
+    List<SqlTypeFamily> families = new ArrayList<>();
+    for (SqlTypeName operand : operands) {
+      families.add(
+          operand == VARCHAR
+              ? SqlTypeFamily.CHARACTER
+              : operand == BIGINT ? SqlTypeFamily.NUMERIC : SqlTypeFamily.DATETIME);
+    }
+    return SqlBasicFunction.create(
+            name,
+            type.andThen(SqlTypeTransforms.TO_NULLABLE),
+            OperandTypes.family(families, i -> i >= required))
+        .withOperandTypeInference(parameters(List.of(operands)));
+  }
+
+  /** The types that placeholders get as the arguments of a function. */
+  static SqlOperandTypeInference parameters(List<SqlTypeName> types) {
+    return (call, result, inferred) -> {
+      for (int i = 0; i < Math.min(inferred.length, types.size()); i++) {
+        inferred[i] = call.getTypeFactory().createSqlType(types.get(i));
+      }
+    };
+  }
+
+  private static SqlOperator difference(String name) {
+    return function(name, ReturnTypes.BIGINT, 3, VARCHAR, TIMESTAMP, TIMESTAMP);
+  }
+
+  private static RelDataType fieldType(SqlOperatorBinding call) {
+    boolean isEpoch = TimeFunctions.unit(constantUnit(call)).equals("EPOCH");
+    return call.getTypeFactory().createSqlType(isEpoch ? SqlTypeName.DOUBLE : BIGINT);
+  }
+
+  private static String constantUnit(SqlOperatorBinding call) {
+    String unit =
+        call.isOperandLiteral(0, false) ? call.getOperandLiteralValue(0, String.class) : null;
+    if (unit == null) {
+      throw TableException.invalid("the unit must be a constant");
+    }
+    return unit;
+  }
+
+  /** Calcite believes that most frames are never empty. */
+  private static SqlOperator edge(SqlKind kind) {
+    return new SqlFirstLastValueAggFunction(kind) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
+
+  private static SqlOperator nth() {
+    return new SqlNthValueAggFunction(SqlKind.NTH_VALUE) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
+
+  /** A sum or difference of dates and days, which Calcite's operators refuse. */
+  static SqlOperator ofDates(SqlOperator standard, SqlTypeName type) {
+    return new SqlBinaryOperator(
+        standard.getName(),
+        SqlKind.OTHER,
+        standard.getLeftPrec(),
+        true,
+        ReturnTypes.explicit(type).andThen(SqlTypeTransforms.TO_NULLABLE),
+        null,
+        OperandTypes.ANY_ANY) {
+      // Does not look up the name, which is that of the standard operator.
+      @Override
+      public RelDataType deriveType(SqlValidator validator, SqlValidatorScope scope, SqlCall call) {
+        call.getOperandList().forEach(operand -> validator.deriveType(scope, operand));
+        return validateOperands(validator, scope, call);
+      }
+    };
+  }
+
+  private static RelDataType shiftedType(SqlOperatorBinding call) {
+    return DATE_UNITS.contains(TimeFunctions.unit(constantUnit(call)))
+        ? call.getOperandType(2)
+        : call.getTypeFactory().createSqlType(TIMESTAMP);
+  }
+
+  /** Calcite believes that LAG and LEAD with a default are never NULL. */
+  private static SqlOperator neighbour(SqlKind kind) {
+    return new SqlLeadLagAggFunction(kind) {
+      @Override
+      public RelDataType inferReturnType(SqlOperatorBinding call) {
+        return call.getTypeFactory().createTypeWithNullability(super.inferReturnType(call), true);
+      }
+    };
+  }
+
+  private static SqlOperator extreme(String name) {
+    return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
+        .withOperandTypeInference(InferTypes.FIRST_KNOWN);
+  }
+
+  private static SqlOperator division(String name, SqlReturnTypeInference type) {
+    int precedence = SqlStdOperatorTable.DIVIDE.getLeftPrec();
+    return new SqlBinaryOperator(
+        name,
+        SqlKind.OTHER,
+        precedence,
+        true,
+        type,
+        InferTypes.FIRST_KNOWN,
+        OperandTypes.DIVISION_OPERATOR);
+  }
+
+  @Override
+  public void lookupOperatorOverloads(
+      SqlIdentifier name,
+      @Nullable SqlFunctionCategory category,
+      SqlSyntax syntax,
+      List<SqlOperator> found,
+      SqlNameMatcher matcher) {
+    for (SqlOperator operator : own().toList()) {
+      if (name.isSimple() && operator.getName().equalsIgnoreCase(name.getSimple())) {
+        found.add(operator);
+        return;
+      }
+    }
+    SqlStdOperatorTable.instance().lookupOperatorOverloads(name, category, syntax, found, matcher);
+  }
+
+  @Override
+  public List<SqlOperator> getOperatorList() {
+    return Stream.concat(own(), SqlStdOperatorTable.instance().getOperatorList().stream()).toList();
+  }
+
+  private static Stream<SqlOperator> own() {
+    return Stream.concat(OWN.stream(), Aggregates.OWN.stream());
+  }
+
+  /**
+   * Gives a parsed call our operator, and the type of a cast its standard name, without a length.
+   */
+  static void adapt(SqlBasicCall call) {
+    if (call.getOperator().equals(SqlStdOperatorTable.DIVIDE)) {
+      call.setOperator(DIVIDE);
+    } else if (call.getOperator().equals(SqlStdOperatorTable.PERCENT_REMAINDER)) {
+      call.setOperator(REMAINDER);
+    } else if (call.getOperator().equals(SqlLibraryOperators.DATE_TRUNC)) {
+      call.setOperator(DATE_TRUNC);
+      if (call.operand(1) instanceof SqlIntervalQualifier unit) {
+        // The parser mistakes a column with a name such as "day" for a unit.
+        call.setOperand(1, new SqlIdentifier(unit.getStartUnit().name(), unit.getParserPosition()));
+      }
+    } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_ADD)) {
+      nameUnit(call, TIMESTAMPADD);
+    } else if (call.getOperator().equals(SqlStdOperatorTable.TIMESTAMP_DIFF)) {
+      nameUnit(call, TIMESTAMPDIFF);
+    } else if (call.getOperator().getName().equalsIgnoreCase("IFNULL")
+        && call.operandCount() == 2) {
+      call.setOperator(SqlStdOperatorTable.COALESCE);
+    } else if (call.getKind() == SqlKind.OVER && call.operand(0) instanceof SqlBasicCall function) {
+      String name = function.getOperator().getName().toUpperCase(Locale.ROOT);
+      if (Set.of("SUM", "AVG", "MIN", "MAX", "BOOL_AND", "BOOL_OR").contains(name)) {
+        function.setOperator(Aggregates.named(name + Aggregates.OF_FRAME));
+      }
+    } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
+      SupportedSyntax.checkCast(call);
+      SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
+      if (name != null) {
+        call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
+      }
+    }
+    boolean hasUnit = DIFFERENCE.matcher(call.getOperator().getName()).matches();
+    if (hasUnit || call.getOperator().equals(EPOCH_OF_MINUS)) {
+      for (int i = hasUnit ? 1 : 0; i < call.operandCount(); i++) {
+        if (call.operand(i) instanceof SqlCharStringLiteral time) {
+          SqlParserPos position = time.getParserPosition();
+          SqlNode type =
+              new SqlDataTypeSpec(new SqlBasicTypeNameSpec(TIMESTAMP, position), position);
+          call.setOperand(i, SqlStdOperatorTable.CAST.createCall(position, time, type));
+        }
+      }
+    }
+  }
+
+  /** Null if a type stays as it is written. */
+  private static @Nullable SqlTypeNameSpec standardName(SqlTypeNameSpec type) {
+    SqlParserPos position = type.getParserPos();
+    String written = type.getTypeName().toString().toUpperCase(Locale.ROOT);
+    if (written.equals("DECIMAL")
+        && type instanceof SqlBasicTypeNameSpec decimal
+        && decimal.getPrecision() == RelDataType.PRECISION_NOT_SPECIFIED) {
+      return new SqlBasicTypeNameSpec(
+          SqlTypeName.DECIMAL, Type.MAX_PRECISION, DEFAULT_SCALE, position);
+    }
+    SqlTypeName name =
+        switch (written) {
+          case "CHAR", "VARCHAR", "TEXT", "STRING" -> VARCHAR;
+          case "BOOL" -> SqlTypeName.BOOLEAN;
+          case "I32", "INT4" -> SqlTypeName.INTEGER;
+          case "I64", "INT8" -> BIGINT;
+          case "F32", "FLOAT4" -> SqlTypeName.REAL;
+          case "F64", "FLOAT8" -> SqlTypeName.DOUBLE;
+          case "BINARY", "VARBINARY", "BYTES" -> SqlTypeName.VARBINARY;
+          default -> null;
+        };
+    return name == null ? null : new SqlBasicTypeNameSpec(name, position);
+  }
+
+  private static void nameUnit(SqlBasicCall call, SqlOperator operator) {
+    SqlIntervalQualifier unit = call.operand(0);
+    call.setOperator(operator);
+    call.setOperand(0, SqlLiteral.createCharString(unit(unit), unit.getParserPosition()));
+  }
+
+  /** The name of a qualifier's first unit. */
+  static String unit(SqlIntervalQualifier unit) {
+    String name = unit.timeFrameName == null ? unit.getStartUnit().name() : unit.timeFrameName;
+    return name.toUpperCase(Locale.ROOT).replace("SQL_TSI_", "");
+  }
+
+  /** Whether a call is one of the five binary operators of arithmetic. */
+  static boolean isArithmetic(SqlCall call) {
+    return call.operandCount() == 2
+        && (call.isA(SqlKind.BINARY_ARITHMETIC)
+            || call.getOperator().equals(DIVIDE)
+            || call.getOperator().equals(REMAINDER));
+  }
+
+  /** How a validated call becomes an expression. */
+  static @Nullable SqlRexConvertlet convertlet(SqlCall call) {
+    SqlRexConvertlet standard = StandardConvertletTable.INSTANCE.get(call);
+    if (standard == null || call.getKind() != SqlKind.CAST || call.operandCount() != 2) {
+      return standard;
+    }
+    return (context, cast) -> convertCast(context, cast, standard);
+  }
+
+  /** Calcite keeps the casts that only give a type, and those that it added to widen a value. */
+  private static RexNode convertCast(
+      SqlRexContext context, SqlCall cast, SqlRexConvertlet standard) {
+    SqlNode operand = cast.operand(0);
+    RelDataType from = context.getValidator().getValidatedNodeTypeIfKnown(operand);
+    RelDataType to = context.getValidator().getValidatedNodeTypeIfKnown(cast);
+    if (from == null
+        || to == null
+        || SqlUtil.isNullLiteral(operand, false)
+        || SqlTypeUtil.isInterval(from)
+        || SqlTypeUtil.isInterval(to)) {
+      return standard.convertCall(context, cast);
+    }
+    if (operand instanceof SqlCharStringLiteral text) {
+      SourceText.check(text.getValueAs(String.class), SqlTypes.of(to));
+    }
+    boolean isWritten = cast.operand(1).getParserPosition().getLineNum() > 0;
+    if (!isWritten && SqlTypeUtil.isCharacter(from) == SqlTypeUtil.isCharacter(to)) {
+      return standard.convertCall(context, cast);
+    }
+    RexNode value = context.convertExpression(operand);
+    RelDataType type =
+        context
+            .getTypeFactory()
+            .createTypeWithNullability(to, to.isNullable() || value.getType().isNullable());
+    return context.getRexBuilder().makeCall(type, CAST, List.of(value));
+  }
+}

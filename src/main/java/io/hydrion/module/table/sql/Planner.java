@@ -1,0 +1,482 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Scan;
+import java.io.StringReader;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.calcite.avatica.util.Casing;
+import org.apache.calcite.config.CalciteConnectionConfig;
+import org.apache.calcite.config.CalciteConnectionConfigImpl;
+import org.apache.calcite.config.CalciteConnectionProperty;
+import org.apache.calcite.config.NullCollation;
+import org.apache.calcite.jdbc.CalciteSchema;
+import org.apache.calcite.plan.RelOptCluster;
+import org.apache.calcite.plan.RelOptCostImpl;
+import org.apache.calcite.plan.RelOptPredicateList;
+import org.apache.calcite.plan.RelOptRule;
+import org.apache.calcite.plan.hep.HepPlanner;
+import org.apache.calcite.plan.hep.HepProgram;
+import org.apache.calcite.plan.hep.HepProgramBuilder;
+import org.apache.calcite.prepare.CalciteCatalogReader;
+import org.apache.calcite.rel.RelNode;
+import org.apache.calcite.rel.RelRoot;
+import org.apache.calcite.rel.core.Intersect;
+import org.apache.calcite.rel.core.RelFactories;
+import org.apache.calcite.rel.metadata.RelMetadataQuery;
+import org.apache.calcite.rel.rules.CoreRules;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rel.type.RelDataTypeFactory;
+import org.apache.calcite.rex.RexBuilder;
+import org.apache.calcite.runtime.CalciteContextException;
+import org.apache.calcite.schema.impl.AbstractTable;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
+import org.apache.calcite.sql.parser.SqlParseException;
+import org.apache.calcite.sql.parser.SqlParser;
+import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
+import org.apache.calcite.sql.parser.babel.Token;
+import org.apache.calcite.sql.parser.babel.TokenMgrError;
+import org.apache.calcite.sql.util.SqlBasicVisitor;
+import org.apache.calcite.sql.validate.SqlConformance;
+import org.apache.calcite.sql.validate.SqlConformanceEnum;
+import org.apache.calcite.sql.validate.SqlDelegatingConformance;
+import org.apache.calcite.sql.validate.SqlValidator;
+import org.apache.calcite.sql2rel.RelDecorrelator;
+import org.apache.calcite.sql2rel.SqlToRelConverter;
+import org.apache.calcite.tools.RelBuilder;
+import org.jspecify.annotations.Nullable;
+
+/** Plans a statement with Calcite, up to where our own optimizer takes over. */
+final class Planner {
+  private static final SqlConformance CONFORMANCE =
+      new SqlDelegatingConformance(SqlConformanceEnum.LENIENT) {
+        @Override
+        public boolean allowGeometry() {
+          return false;
+        }
+
+        // Or else b'01' would be the column b.
+        @Override
+        public boolean allowCharLiteralAlias() {
+          return false;
+        }
+
+        // Or else one offset of LIMIT 1, 2 OFFSET 3 would be dropped.
+        @Override
+        public boolean isLimitStartCountAllowed() {
+          return false;
+        }
+
+        // For casts of BOOLEAN to integers.
+        @Override
+        public boolean allowLenientCoercion() {
+          return true;
+        }
+      };
+
+  private static final SqlParser.Config PARSER =
+      SqlParser.config()
+          .withParserFactory(Tokens::parser)
+          .withUnquotedCasing(Casing.UNCHANGED)
+          .withQuotedCasing(Casing.UNCHANGED)
+          .withConformance(CONFORMANCE);
+
+  private static final SqlValidator.Config VALIDATOR =
+      SqlValidator.Config.DEFAULT
+          .withConformance(CONFORMANCE)
+          .withDefaultNullCollation(NullCollation.HIGH)
+          .withTypeCoercionFactory(Coercion::new)
+          .withIdentifierExpansion(true);
+
+  private static final SqlToRelConverter.Config CONVERTER =
+      SqlToRelConverter.config()
+          .withExpand(false)
+          // No merging of projections: a correlated one would keep its old input, and misread it.
+          .addRelBuilderConfigTransform(builder -> builder.withBloat(-1))
+          .withRemoveSortInSubQuery(false)
+          .withTrimUnusedFields(false)
+          .withInSubQueryThreshold(Integer.MAX_VALUE);
+
+  private static final HepProgram SUBQUERIES =
+      program(
+          CoreRules.FILTER_SUB_QUERY_TO_CORRELATE,
+          CoreRules.PROJECT_SUB_QUERY_TO_CORRELATE,
+          CoreRules.JOIN_SUB_QUERY_TO_CORRELATE);
+
+  /** Filters the rows of an outer query before its subqueries are computed for them. */
+  private static final HepProgram OUTER_ROWS =
+      program(CoreRules.FILTER_CORRELATE, CoreRules.FILTER_INTO_JOIN);
+
+  /** Puts the conditions of joins where they belong. */
+  private static final HepProgram JOINS =
+      program(
+          CoreRules.INTERSECT_TO_DISTINCT,
+          CoreRules.MINUS_TO_DISTINCT,
+          CoreRules.FILTER_PROJECT_TRANSPOSE,
+          CoreRules.FILTER_INTO_JOIN,
+          CoreRules.JOIN_CONDITION_PUSH,
+          CoreRules.FILTER_MERGE,
+          CoreRules.PROJECT_MERGE,
+          CoreRules.PROJECT_REMOVE);
+
+  private static final HepProgram WINDOWS =
+      program(CoreRules.PROJECT_TO_LOGICAL_PROJECT_AND_WINDOW);
+
+  /*
+   * Planning recurses as deep as the statement is. The stack must never overflow: a class that is
+   * being initialised at that moment stays unusable until the process ends. So the stack is much
+   * larger than the deepest statement needs.
+   */
+  private static final long STACK_BYTES = 64L << 20;
+
+  /** Bounds the planning threads, which may outlive a query that has timed out. */
+  private static final Semaphore THREADS =
+      new Semaphore(2 * Runtime.getRuntime().availableProcessors());
+
+  private static final long CHECK_MILLIS = 50;
+
+  /** The maximum nesting depth of brackets, which the parser handles recursively. */
+  private static final int BRACKETS_MAX = 1000;
+
+  /** The maximum nesting depth of operations. Each link of {@code a OR b OR c} adds a level. */
+  private static final int DEPTH_MAX = 4000;
+
+  private static final int NODES_MAX = 100_000;
+
+  /** The operators that Calcite expands so that all operands but the last may appear twice. */
+  private static final Pattern REPEATING =
+      Pattern.compile("(?i)COALESCE|NULLIF|.*BETWEEN.*|.*DISTINCT FROM|(NOT )?IN");
+
+  /** The operators that {@link Subqueries} expands so that all operands appear twice. */
+  private static final Pattern DOUBLED = Pattern.compile("<> SOME|= ALL");
+
+  private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*') not found.*");
+
+  private Planner() {}
+
+  private static HepProgram program(RelOptRule... rules) {
+    return new HepProgramBuilder().addRuleCollection(List.of(rules)).build();
+  }
+
+  private static CalciteConnectionConfig config() {
+    Properties properties = new Properties();
+    properties.setProperty(CalciteConnectionProperty.CASE_SENSITIVE.camelName(), "false");
+    return new CalciteConnectionConfigImpl(properties);
+  }
+
+  /** What Calcite knows of a table. */
+  private static final class Relation extends AbstractTable {
+    private final List<Column> columns;
+
+    Relation(Scan table) {
+      columns = table.schema().columns();
+    }
+
+    @Override
+    public RelDataType getRowType(RelDataTypeFactory factory) {
+      SqlTypes types = (SqlTypes) factory;
+      RelDataTypeFactory.Builder row = factory.builder();
+      for (Column column : columns) {
+        row.add(column.name(), types.of(column.type(), column.nullable()));
+      }
+      return row.build();
+    }
+  }
+
+  /** For what holds of an INTERSECT, Calcite would compile conditions, and fail on subqueries. */
+  private static final class Metadata extends RelMetadataQuery {
+    @Override
+    public RelOptPredicateList getPulledUpPredicates(RelNode node) {
+      return node.stripped() instanceof Intersect
+          ? RelOptPredicateList.EMPTY
+          : super.getPulledUpPredicates(node);
+    }
+  }
+
+  /** Counts a statement's grouping sets, each of which runs as a separate query. */
+  private static final class Groupings extends SqlBasicVisitor<@Nullable Void> {
+    private static final int MAX = 256;
+
+    private long count = 1;
+
+    @Override
+    public @Nullable Void visit(SqlCall call) {
+      int operands = call.operandCount();
+      count *=
+          switch (call.getKind()) {
+            case CUBE -> 1L << Math.min(operands, Integer.SIZE);
+            case ROLLUP, GROUPING_SETS -> operands + 1;
+            default -> 1;
+          };
+      if (count > MAX) {
+        throw TableException.invalid("a query can't group rows in more than %d ways", MAX);
+      }
+      if (call.getKind() == SqlKind.CUBE || call.getKind() == SqlKind.ROLLUP) {
+        checkDistinct(call, new HashSet<>());
+      }
+      return super.visit(call);
+    }
+
+    /** A repeated key gives equal grouping sets, of which Calcite would keep only one. */
+    private static void checkDistinct(SqlCall keys, Set<String> seen) {
+      for (SqlNode key : keys.getOperandList()) {
+        if (key instanceof SqlCall row && row.getKind() == SqlKind.ROW) {
+          checkDistinct(row, seen);
+        } else if (!seen.add(key.toString())) {
+          throw TableException.invalid("ROLLUP and CUBE can't repeat a key");
+        }
+      }
+    }
+  }
+
+  /**
+   * Rejects text nested too deeply for the parser. Its own lexer skips quotes and comments.
+   *
+   * @return the number of placeholders, which Calcite counts only after it has repeated some
+   */
+  private static int scan(String text) {
+    SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
+    lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
+    int brackets = 0;
+    int cases = 0;
+    int placeholders = 0;
+    try {
+      for (Token token = lexer.getNextToken();
+          token.kind != SqlBabelParserImpl.EOF;
+          token = lexer.getNextToken()) {
+        switch (token.kind) {
+          case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> brackets++;
+          case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> brackets--;
+          case SqlBabelParserImpl.CASE -> cases++;
+          case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
+          case SqlBabelParserImpl.HOOK -> placeholders++;
+          default -> {}
+        }
+        if (brackets + cases > BRACKETS_MAX) {
+          throw tooDeep();
+        }
+      }
+    } catch (TokenMgrError e) {
+      throw TableException.invalid("%s", String.valueOf(e.getMessage()));
+    }
+    return placeholders;
+  }
+
+  /**
+   * Adapts the calls in a part of a statement, and bounds its depth and size.
+   *
+   * @return how many nodes it has once Calcite has expanded the calls that repeat their operands
+   */
+  private static int adapt(@Nullable SqlNode node, int depth) {
+    if (depth > DEPTH_MAX) {
+      throw tooDeep();
+    }
+    if (node instanceof SqlBasicCall call) {
+      Operators.adapt(call);
+    }
+    if (node != null) {
+      SupportedSyntax.check(node);
+      Rewrites.partsOf(node);
+    }
+    List<? extends @Nullable SqlNode> parts =
+        node instanceof SqlCall call
+            ? call.getOperandList()
+            : node instanceof SqlNodeList list ? list.getList() : List.of();
+    String name = node instanceof SqlCall call ? call.getOperator().getName() : "";
+    int repeated =
+        REPEATING.matcher(name).matches()
+            ? parts.size() - 1
+            : DOUBLED.matcher(name).matches() ? parts.size() : 0;
+    int size = 1;
+    for (int i = 0; i < parts.size(); i++) {
+      size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1);
+      if (size > NODES_MAX) {
+        throw TableException.invalid("the statement is too complex");
+      }
+    }
+    return size;
+  }
+
+  private static TableException tooDeep() {
+    return TableException.invalid("the statement is too deep");
+  }
+
+  static Sql.Statement plan(String text, Map<String, Scan> tables, Runnable check) {
+    FutureTask<Sql.Statement> planning = new FutureTask<>(() -> prepare(text, tables, check));
+    try {
+      while (!THREADS.tryAcquire(CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
+        check.run();
+      }
+      start(planning);
+      while (true) {
+        try {
+          return planning.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+          check.run();
+        }
+      }
+    } catch (InterruptedException e) {
+      planning.cancel(true);
+      Thread.currentThread().interrupt();
+      throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
+    } catch (ExecutionException e) {
+      throw refusal(Objects.requireNonNull(e.getCause()));
+    }
+  }
+
+  private static void start(Runnable planning) {
+    try {
+      Thread.ofPlatform()
+          .daemon()
+          .name("hydrion-sql")
+          .stackSize(STACK_BYTES)
+          .start(
+              () -> {
+                planning.run();
+                THREADS.release();
+              });
+    } catch (OutOfMemoryError e) {
+      THREADS.release();
+      throw e;
+    }
+  }
+
+  /** Converts a failure into an error for the client. */
+  private static TableException refusal(Throwable failure) {
+    for (Throwable e = failure; e != null; e = e.getCause()) {
+      if (e instanceof TableException refused) {
+        return refused;
+      }
+      if (e instanceof NoClassDefFoundError missing) {
+        throw missing;
+      }
+      if (e instanceof CalciteContextException wrong) {
+        Throwable cause = wrong.getCause() == null ? wrong : wrong.getCause();
+        Matcher unknown = UNKNOWN_TABLE.matcher(String.valueOf(cause.getMessage()));
+        return unknown.matches()
+            ? TableException.invalid("%s is not among the keys of the query", unknown.group(1))
+            : TableException.invalid(
+                "line %d, column %d: %s",
+                wrong.getPosLine(), wrong.getPosColumn(), String.valueOf(cause.getMessage()));
+      }
+      if (e instanceof SqlParseException wrong) {
+        return TableException.invalid(
+            "%s", Objects.requireNonNull(wrong.getMessage()).lines().findFirst().orElse(""));
+      }
+    }
+    if (failure instanceof StackOverflowError) {
+      return tooDeep();
+    }
+    if (failure instanceof VirtualMachineError error) {
+      throw error;
+    }
+    // Calcite gives up on some statements, throwing a variety of exceptions.
+    String reason = String.valueOf(failure.getMessage());
+    return TableException.invalid(
+        "the statement can't be planned: %s", reason.lines().findFirst().orElse(""));
+  }
+
+  private static SqlNode parse(String text) throws SqlParseException {
+    String stripped = text.stripTrailing();
+    String query = stripped.endsWith(";") ? stripped.substring(0, stripped.length() - 1) : text;
+    // The lexer fails on a text without characters.
+    return SqlParser.create(query + " ", PARSER).parseQuery();
+  }
+
+  private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
+      throws SqlParseException {
+    int parameters = scan(text);
+    SqlNode parsed = parse(text);
+    if (!parsed.isA(SqlKind.QUERY)) {
+      throw TableException.invalid("only queries can be run, not %s", parsed.getKind());
+    }
+    adapt(parsed, 0);
+    parsed.accept(new Groupings());
+    SqlTypes types = new SqlTypes(check);
+    CalciteSchema schema = CalciteSchema.createRootSchema(false, false);
+    tables.forEach((name, table) -> schema.add(name, new Relation(table)));
+    CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
+    SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
+    SqlNode valid = validator.validate(parsed);
+    valid.accept(new Groupings()); // now that each key has one spelling
+
+    HepPlanner planner = planner(SUBQUERIES);
+    RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
+    cluster.setMetadataQuerySupplier(Metadata::new);
+    Converter converter = new Converter(validator, catalog, cluster, CONVERTER);
+    RelRoot root = converter.convertQuery(valid, false, true);
+    RelNode plan = run(planner, Subqueries.normalize(root.project()));
+    RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);
+    plan =
+        Subqueries.areSimple(plan)
+            ? RelDecorrelator.decorrelateQuery(plan, builder)
+            : run(planner(OUTER_ROWS), plan);
+    plan = Decorrelator.decorrelate(plan, builder); // also those that Calcite has left
+    plan = run(planner(JOINS), plan);
+    plan = run(planner(WINDOWS), plan);
+    cluster.invalidateMetadataQuery();
+    return Planned.of(plan, parameters, cluster.getRexBuilder());
+  }
+
+  private static HepPlanner planner(HepProgram program) {
+    return new HepPlanner(program, null, false, null, RelOptCostImpl.FACTORY);
+  }
+
+  private static RelNode run(HepPlanner planner, RelNode plan) {
+    planner.setRoot(plan);
+    RelNode best = planner.findBestExp();
+    planner.clear();
+    return best;
+  }
+
+  /**
+   * A statement as planned by Calcite.
+   *
+   * @param wanted how many parameters it has
+   */
+  private record Planned(RelNode plan, int wanted, RexBuilder builder, boolean isShort)
+      implements Sql.Statement {
+    /** A short statement with this many operations takes a few microseconds to translate. */
+    private static final int SHORT = 8;
+
+    static Planned of(RelNode plan, int wanted, RexBuilder builder) {
+      int operations = 1;
+      RelNode last = plan;
+      while (last.getInputs().size() == 1) {
+        last = last.getInput(0);
+        operations++;
+      }
+      boolean isShort = operations <= SHORT && last.getInputs().isEmpty();
+      return new Planned(plan, wanted, builder, isShort);
+    }
+
+    @Override
+    public Plan plan(Map<String, Scan> tables, List<String> parameters, long now) {
+      if (parameters.size() != wanted) {
+        throw TableException.invalid(
+            "the statement has %d parameters, not %d", wanted, parameters.size());
+      }
+      return new Relations(new HashMap<>(tables), new Scalars(builder, parameters, now))
+          .translate(plan);
+    }
+  }
+}

@@ -1,0 +1,520 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Branch;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.plan.Frame;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.JoinKind;
+import io.hydrion.module.table.plan.SortKey;
+import io.hydrion.module.table.plan.WindowCall;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.apache.calcite.rel.RelCollation;
+import org.apache.calcite.rel.RelCollations;
+import org.apache.calcite.rel.RelFieldCollation;
+import org.apache.calcite.rel.RelNode;
+import org.apache.calcite.rel.core.Aggregate;
+import org.apache.calcite.rel.core.Filter;
+import org.apache.calcite.rel.core.Join;
+import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.core.SetOp;
+import org.apache.calcite.rel.core.Sort;
+import org.apache.calcite.rel.core.TableScan;
+import org.apache.calcite.rel.core.Union;
+import org.apache.calcite.rel.core.Values;
+import org.apache.calcite.rel.core.Window;
+import org.apache.calcite.rex.RexInputRef;
+import org.apache.calcite.rex.RexLiteral;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexWindowBound;
+import org.apache.calcite.rex.RexWindowExclusion;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.util.ImmutableBitSet;
+
+/** Turns Calcite's relational operators into ours. */
+final class Relations {
+  /** Plans are traversed recursively. */
+  private static final int DEPTH_MAX = 250;
+
+  /** The limit on a repeated input's operation count times its number of repetitions. */
+  private static final int REPEATED_MAX = 5000;
+
+  /** The levels that EXCEPT ALL or INTERSECT ALL adds to a plan, besides its own. */
+  private static final int SET_OPERATION_DEPTH = 7;
+
+  private final Map<String, Plan> tables;
+  private final Scalars scalars;
+  private int depth;
+
+  Relations(Map<String, Plan> tables, Scalars scalars) {
+    this.tables = tables;
+    this.scalars = scalars;
+  }
+
+  Plan translate(RelNode node) {
+    if (++depth > DEPTH_MAX) {
+      throw TableException.invalid("a query can't be deeper than %d operations", DEPTH_MAX);
+    }
+    Plan translated = translateNode(node);
+    depth--;
+    return translated;
+  }
+
+  private Plan translateNode(RelNode node) {
+    return switch (node) {
+      case TableScan scan ->
+          Objects.requireNonNull(tables.get(scan.getTable().getQualifiedName().getLast()));
+      case Filter filter -> {
+        Plan input = translate(filter.getInput());
+        yield new Plan.Filter(input, scalars.translate(filter.getCondition(), input.columns()));
+      }
+      case Project project -> project(project);
+      case Join join -> join(join);
+      case Aggregate aggregate -> aggregate(aggregate);
+      case Sort sort -> sort(sort);
+      case Union union -> union(union);
+      case SetOp other when other.all -> exceptOrIntersectAll(other);
+      case Values values -> values(values);
+      case Window window -> window(window);
+      default -> throw Scalars.unsupported(node.getRelTypeName());
+    };
+  }
+
+  private Plan project(Project project) {
+    Plan input = translate(project.getInput());
+    List<Expression> columns = new ArrayList<>();
+    for (RexNode column : project.getProjects()) {
+      columns.add(scalars.translate(column, input.columns()));
+    }
+    return new Plan.Project(input, columns, project.getRowType().getFieldNames());
+  }
+
+  /**
+   * Builds a union of plans that share their inputs: nesting would multiply the size at each level.
+   */
+  private static Plan repeating(List<Plan> parts) {
+    if (parts.size() * size(parts.getFirst()) > REPEATED_MAX) {
+      throw TableException.invalid("the statement is too complex");
+    }
+    return new Plan.Union(parts);
+  }
+
+  private static long size(Plan plan) {
+    long size = 1;
+    for (Plan input : plan.inputs()) {
+      size += size(input);
+    }
+    return size;
+  }
+
+  // ---- joins
+
+  private Plan join(Join join) {
+    Plan left = translate(join.getLeft());
+    Plan right = translate(join.getRight());
+    List<Expression> both = new ArrayList<>(left.columns());
+    int width = both.size();
+    for (int i = 0; i < right.fields().size(); i++) {
+      both.add(new Expression.Input(width + i, right.fields().get(i).type()));
+    }
+    Expression on = scalars.translate(join.getCondition(), both);
+    return switch (join.getJoinType()) {
+      case INNER -> join(left, right, JoinKind.INNER, on);
+      case LEFT -> join(left, right, JoinKind.LEFT, on);
+      case SEMI -> join(left, right, JoinKind.SEMI, on);
+      case ANTI -> join(left, right, JoinKind.ANTI, on);
+      case RIGHT -> right(left, right, JoinKind.LEFT, on);
+      case FULL ->
+          repeating(
+              List.of(join(left, right, JoinKind.LEFT, on), right(left, right, JoinKind.ANTI, on)));
+      case ASOF, LEFT_ASOF, LEFT_MARK -> throw Scalars.unsupported(join.getJoinType() + " JOIN");
+    };
+  }
+
+  private static Plan join(Plan left, Plan right, JoinKind kind, Expression on) {
+    return new Plan.Join(left, right, kind, List.of(), List.of(), on);
+  }
+
+  /** A join that keeps rows of the right side; the left columns come first nevertheless. */
+  private static Plan right(Plan left, Plan right, JoinKind kind, Expression on) {
+    int leftWidth = left.fields().size();
+    int rightWidth = right.fields().size();
+    List<Expression> places = new ArrayList<>();
+    List<Expression> columns = new ArrayList<>();
+    for (int i = 0; i < leftWidth; i++) {
+      Type type = left.fields().get(i).type();
+      places.add(new Expression.Input(rightWidth + i, type));
+      columns.add(kind == JoinKind.ANTI ? new Literal(type, null) : places.get(i));
+    }
+    places.addAll(right.columns());
+    columns.addAll(right.columns());
+    List<String> names = new ArrayList<>();
+    left.fields().forEach(field -> names.add(field.name()));
+    right.fields().forEach(field -> names.add(field.name()));
+    Plan joined = join(right, left, kind, Rewriter.substitute(on, places));
+    return new Plan.Project(joined, columns, names);
+  }
+
+  // ---- groups
+
+  private Plan aggregate(Aggregate aggregate) {
+    Plan input = translate(aggregate.getInput());
+    List<Plan> parts = new ArrayList<>();
+    for (ImmutableBitSet group : aggregate.getGroupSets()) {
+      parts.add(aggregate(aggregate, group, input));
+    }
+    return parts.size() == 1 ? parts.getFirst() : repeating(parts);
+  }
+
+  /** The groups by some of the keys; the others are NULL. */
+  private Plan aggregate(Aggregate aggregate, ImmutableBitSet group, Plan input) {
+    List<String> names = aggregate.getRowType().getFieldNames();
+    List<Expression> keys = new ArrayList<>();
+    List<String> used = new ArrayList<>();
+    List<Expression> columns = new ArrayList<>();
+    int place = 0;
+    for (int column : aggregate.getGroupSet()) {
+      Expression key = input.column(column);
+      if (group.get(column)) {
+        columns.add(new Expression.Input(keys.size(), key.type()));
+        keys.add(key);
+        used.add(names.get(place));
+      } else {
+        columns.add(new Literal(key.type(), null));
+      }
+      place++;
+    }
+    List<AggregateCall> calls = new ArrayList<>();
+    for (var call : aggregate.getAggCallList()) {
+      String name = names.get(place++);
+      if (call.getAggregation().getKind() == SqlKind.LITERAL_AGG) {
+        columns.add(scalars.translate(call.rexList.getFirst(), List.of()));
+        continue;
+      }
+      if (call.getAggregation().getKind() == SqlKind.GROUPING) {
+        long missing = 0;
+        for (int column : call.getArgList()) {
+          missing = 2 * missing + (group.get(column) ? 0 : 1);
+        }
+        columns.add(Expressions.literal(missing));
+        continue;
+      }
+      // Without rows, the constants and the order of a call are lost, and don't matter.
+      boolean isEmpty = aggregate.getInput() instanceof Values values && values.tuples.isEmpty();
+      AggregateCall ours =
+          call(
+              isEmpty && call.getArgList().size() > 1
+                  ? call.withArgList(call.getArgList().subList(0, 1))
+                      .withCollation(RelCollations.EMPTY)
+                  : call,
+              input);
+      Expression value = new Expression.Input(group.cardinality() + calls.size(), ours.type());
+      calls.add(ours);
+      used.add(name);
+      columns.add(Aggregates.result(call.getAggregation(), value));
+    }
+    Plan groups = new Plan.Aggregate(input, keys, calls, used);
+    return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
+  }
+
+  private static AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
+    List<Expression> a = new ArrayList<>();
+    call.getArgList().forEach(column -> a.add(input.column(column)));
+    List<SortKey> order = keys(call.getCollation(), input);
+    List<Expression> sources =
+        input instanceof Plan.Project project ? project.expressions() : input.columns();
+    if (call.isDistinct()
+        && call.getCollation().getKeys().stream()
+            .anyMatch(key -> !sources.get(key).equals(sources.get(call.getArgList().getFirst())))) {
+      throw TableException.invalid(
+          "an aggregate with DISTINCT can only be ordered by its argument");
+    }
+    if (call.hasFilter()) {
+      Expression counted = a.isEmpty() ? Expressions.literal(1) : a.removeFirst();
+      a.addFirst(
+          Expressions.choose(
+              List.of(new Branch(input.column(call.filterArg), counted)),
+              new Literal(counted.type(), null)));
+    }
+    return Aggregates.call(call.getAggregation(), a, call.isDistinct(), order, input);
+  }
+
+  // ---- windows
+
+  /** Each group of calls has partition keys, an order and a frame of its own. */
+  private Plan window(Window window) {
+    Plan plan = translate(window.getInput());
+    // Calls refer to the input's columns, followed by the constants.
+    List<Expression> inputs = new ArrayList<>(plan.columns());
+    for (RexLiteral constant : window.constants) {
+      inputs.add(Scalars.literal(constant));
+    }
+    List<String> names = window.getRowType().getFieldNames();
+    List<Expression> columns = new ArrayList<>(plan.columns());
+    for (Window.Group group : window.groups) {
+      List<Expression> partition = new ArrayList<>();
+      group.keys.forEachInt(key -> partition.add(inputs.get(key)));
+      List<WindowCall> calls = new ArrayList<>();
+      int first = columns.size();
+      for (Window.RexWinAggCall call : group.aggCalls) {
+        WindowCall ours = call(call, group, inputs, plan);
+        Expression value = new Expression.Input(columns.size(), ours.type());
+        columns.add(Aggregates.result(call.getOperator(), value));
+        calls.add(ours);
+      }
+      plan =
+          new Plan.Window(
+              plan,
+              partition,
+              keys(group.orderKeys, plan),
+              calls,
+              names.subList(first, columns.size()));
+    }
+    return columns.equals(plan.columns()) ? plan : new Plan.Project(plan, columns, names);
+  }
+
+  private static WindowCall call(
+      Window.RexWinAggCall call, Window.Group group, List<Expression> inputs, Plan input) {
+    List<Expression> a = new ArrayList<>();
+    for (RexNode operand : call.getOperands()) {
+      a.add(inputs.get(((RexInputRef) operand).getIndex()));
+    }
+    boolean isNth = call.isA(Set.of(SqlKind.FIRST_VALUE, SqlKind.LAST_VALUE, SqlKind.NTH_VALUE));
+    if (call.ignoreNulls && !isNth) {
+      throw Scalars.unsupported(call + " IGNORE NULLS");
+    }
+    if (group.exclude != RexWindowExclusion.EXCLUDE_NO_OTHER) {
+      throw Scalars.unsupported(group.exclude.toString());
+    }
+    Frame frame =
+        new Frame(
+            bound(group.lowerBound, group, inputs, input),
+            bound(group.upperBound, group, inputs, input));
+    return switch (call.getKind()) {
+      case ROW_NUMBER -> WindowCall.Rank.ROW_NUMBER;
+      case RANK -> WindowCall.Rank.RANK;
+      case DENSE_RANK -> WindowCall.Rank.DENSE_RANK;
+      case LAG -> neighbour(call, a, -1);
+      case LEAD -> neighbour(call, a, 1);
+      case PERCENT_RANK -> WindowCall.Rank.PERCENT_RANK;
+      case CUME_DIST -> WindowCall.Rank.CUME_DIST;
+      case NTILE -> new WindowCall.Tile(count(a.getFirst(), 1, input));
+      case FIRST_VALUE -> new WindowCall.Nth(a.getFirst(), 1, call.ignoreNulls, frame);
+      case LAST_VALUE -> new WindowCall.Nth(a.getFirst(), -1, call.ignoreNulls, frame);
+      case NTH_VALUE ->
+          new WindowCall.Nth(a.getFirst(), count(a.getLast(), 1, input), call.ignoreNulls, frame);
+      default ->
+          new WindowCall.Running(
+              Aggregates.call(call.getOperator(), a, call.distinct, List.of(), input), frame);
+    };
+  }
+
+  private static long count(Expression constant, long least, Plan input) {
+    if (Aggregates.constant(constant, constant.type(), input).value() instanceof Long n
+        && constant.type().scale() == 0
+        && n >= least) {
+      return n;
+    }
+    throw TableException.invalid("a count of rows or tiles is a whole number, at least %d", least);
+  }
+
+  /** LAG and LEAD, which take a value, a row offset and a default. */
+  private static WindowCall neighbour(
+      Window.RexWinAggCall call, List<Expression> a, int direction) {
+    Expression value = a.getFirst();
+    Object distance = 1L;
+    if (a.size() > 1) {
+      distance =
+          a.get(1) instanceof Literal constant && constant.type().scale() == 0
+              ? constant.value()
+              : null;
+    }
+    if (!(distance instanceof Long rows) || Math.abs(rows) > Integer.MAX_VALUE) {
+      throw Scalars.unsupported(call.toString());
+    }
+    Expression otherwise = a.size() > 2 ? a.get(2) : new Literal(value.type(), null);
+    if (otherwise instanceof Literal constant
+        && otherwise.type().equals(Type.TEXT)
+        && constant.value() instanceof byte[] text) {
+      SourceText.check(new String(text, StandardCharsets.UTF_8), value.type());
+    }
+    Type type = Expressions.choose(List.of(new Branch(Expressions.TRUE, value)), otherwise).type();
+    return new WindowCall.Neighbour(
+        Expressions.cast(value, type), direction * rows, Expressions.cast(otherwise, type));
+  }
+
+  private static Frame.Bound bound(
+      RexWindowBound bound, Window.Group group, List<Expression> inputs, Plan input) {
+    RexNode offset = bound.getOffset();
+    if (offset == null) {
+      return bound.isUnbounded()
+          ? Frame.Edge.PARTITION
+          : group.isRows ? new Frame.Offset(0) : Frame.Edge.PEERS;
+    }
+    Expression by =
+        offset instanceof RexInputRef column
+            ? inputs.get(column.getIndex())
+            : offset instanceof RexLiteral constant ? Scalars.literal(constant) : null;
+    if (!(by instanceof Literal distance)
+        || !(distance.value() instanceof Number n)
+        || n.doubleValue() < 0) {
+      throw TableException.invalid("the bound of a frame is a constant that is not negative");
+    }
+    if (group.isRows) {
+      return new Frame.Offset(count(by, 0, input) * (bound.isPreceding() ? -1 : 1));
+    }
+    SortKey key = keys(group.orderKeys, input).getFirst();
+    by = bound.isPreceding() == key.descending() ? by : Expressions.call(Function.NEGATE, by);
+    SqlTypeName unit = offset.getType().getSqlTypeName();
+    Expression limit =
+        SqlTypeName.INTERVAL_TYPES.contains(unit)
+            ? TimeFunctions.add(unit.isYearMonth() ? "MONTH" : "MILLISECOND", by, key.value())
+            : Expressions.call(Function.ADD, key.value(), by);
+    return new Frame.Value(Expressions.cast(key.value(), limit.type()), limit);
+  }
+
+  // ---- order
+
+  private static List<SortKey> keys(RelCollation collation, Plan plan) {
+    List<SortKey> keys = new ArrayList<>();
+    for (RelFieldCollation by : collation.getFieldCollations()) {
+      boolean descending = by.direction.isDescending();
+      boolean nullsFirst =
+          by.nullDirection == RelFieldCollation.NullDirection.UNSPECIFIED
+              ? descending
+              : by.nullDirection == RelFieldCollation.NullDirection.FIRST;
+      keys.add(new SortKey(plan.column(by.getFieldIndex()), descending, nullsFirst));
+    }
+    return keys;
+  }
+
+  private Plan sort(Sort sort) {
+    Plan plan = translate(sort.getInput());
+    List<SortKey> keys = keys(sort.getCollation(), plan);
+    if (!keys.isEmpty()) {
+      plan = new Plan.Sort(plan, keys);
+    }
+    if (sort.offset == null && sort.fetch == null) {
+      return plan;
+    }
+    return new Plan.Limit(
+        plan,
+        sort.offset == null ? 0 : scalars.count(sort.offset),
+        sort.fetch == null ? Long.MAX_VALUE : scalars.count(sort.fetch));
+  }
+
+  // ---- unions and constants
+
+  private Plan union(Union union) {
+    Plan all = new Plan.Union(inputs(union));
+    return union.all ? all : new Plan.Distinct(all);
+  }
+
+  /** Numbers the copies of each row on each side, and then counts the sides that have each copy. */
+  private Plan exceptOrIntersectAll(SetOp operation) {
+    depth += SET_OPERATION_DEPTH;
+    List<Plan> inputs = inputs(operation);
+    depth -= SET_OPERATION_DEPTH;
+    boolean isExcept = operation.kind == SqlKind.EXCEPT;
+    List<Plan> sides =
+        isExcept
+            ? List.of(
+                numbered(inputs.getFirst(), 1),
+                numbered(new Plan.Union(inputs.subList(1, inputs.size())), -1))
+            : inputs.stream().map(input -> numbered(input, 1)).toList();
+    Plan all = new Plan.Union(sides);
+    int width = operation.getRowType().getFieldCount();
+    AggregateCall sum = AggregateCall.of(AggregateCall.Kind.SUM, all.columns().getLast());
+    Plan copies =
+        new Plan.Aggregate(all, all.columns().subList(0, width + 1), List.of(sum), names(all));
+    Expression wanted = Expressions.literal(isExcept ? 1 : inputs.size());
+    Plan kept = new Plan.Filter(copies, Expressions.equal(copies.columns().getLast(), wanted));
+    return new Plan.Project(kept, kept.columns().subList(0, width), names(inputs.getFirst()));
+  }
+
+  /** Adds two columns: the number of each row among its copies, and a constant weight. */
+  private static Plan numbered(Plan input, int weight) {
+    Plan rows =
+        new Plan.Window(
+            input,
+            input.columns(),
+            List.of(),
+            List.of(WindowCall.Rank.ROW_NUMBER),
+            List.of("copy"));
+    List<Expression> columns = new ArrayList<>(rows.columns());
+    columns.add(Expressions.literal(weight));
+    List<String> names = new ArrayList<>(names(rows));
+    names.add("weight");
+    return new Plan.Project(rows, columns, names);
+  }
+
+  private static List<String> names(Plan plan) {
+    return plan.fields().stream().map(Field::name).toList();
+  }
+
+  /** The inputs of a set operation, converted to common types. */
+  private List<Plan> inputs(SetOp operation) {
+    List<Plan> inputs = new ArrayList<>();
+    for (RelNode input : operation.getInputs()) {
+      inputs.add(translate(input));
+    }
+    // One type for each column, as for the branches of a CASE.
+    List<Type> types = new ArrayList<>();
+    for (int i = 0; i < operation.getRowType().getFieldCount(); i++) {
+      int column = i;
+      List<Branch> branches =
+          inputs.stream().map(p -> new Branch(Expressions.TRUE, p.column(column))).toList();
+      types.add(Expressions.choose(branches, null).type());
+    }
+    List<Plan> converted = new ArrayList<>();
+    for (Plan input : inputs) {
+      List<Expression> columns = new ArrayList<>();
+      for (int i = 0; i < types.size(); i++) {
+        columns.add(Expressions.cast(input.column(i), types.get(i)));
+      }
+      converted.add(new Plan.Project(input, columns, operation.getRowType().getFieldNames()));
+    }
+    return converted;
+  }
+
+  /** Constant rows are a table of their own. */
+  private Plan values(Values values) {
+    List<String> names = values.getRowType().getFieldNames();
+    Schema.Builder schema = Schema.builder();
+    List<Type> types = new ArrayList<>();
+    for (int i = 0; i < names.size(); i++) {
+      types.add(SqlTypes.of(values.getRowType().getFieldList().get(i).getType()));
+      schema.nullable("c" + i, types.get(i));
+    }
+    Rows rows = new Rows(schema.build());
+    for (List<RexLiteral> row : values.getTuples()) {
+      for (int i = 0; i < types.size(); i++) {
+        Literal value =
+            (Literal)
+                Expressions.cast(
+                    scalars.translate(row.get(i), Collections.emptyList()), types.get(i));
+        rows.column(i).appendValue(value.value());
+      }
+    }
+
+    Plan scan = new Plan.Scan("values", Table.empty(rows.schema()).with(rows));
+    return new Plan.Project(scan, scan.columns(), names);
+  }
+}

@@ -1,0 +1,246 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import org.apache.calcite.sql.JoinConditionType;
+import org.apache.calcite.sql.JoinType;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlCharStringLiteral;
+import org.apache.calcite.sql.SqlIntervalQualifier;
+import org.apache.calcite.sql.SqlJoin;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlUnknownLiteral;
+import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.jspecify.annotations.Nullable;
+
+/** Replaces parsed expressions by calls of our own functions, before Calcite validates them. */
+final class Rewrites {
+  private static final Set<SqlKind> COMPARISONS =
+      Set.of(
+          SqlKind.EQUALS,
+          SqlKind.NOT_EQUALS,
+          SqlKind.LESS_THAN,
+          SqlKind.LESS_THAN_OR_EQUAL,
+          SqlKind.GREATER_THAN,
+          SqlKind.GREATER_THAN_OR_EQUAL,
+          SqlKind.BETWEEN);
+
+  private Rewrites() {}
+
+  /** Rewrites the direct parts of a node in place. */
+  static void partsOf(SqlNode parent) {
+    if (parent instanceof SqlNodeList list) {
+      for (int i = 0; i < list.size(); i++) {
+        SqlNode other = list.get(i) == null ? null : rewrite(list.get(i), parent);
+        if (other != null) {
+          list.set(i, other);
+        }
+      }
+    } else if (parent instanceof SqlCall call) {
+      List<SqlNode> parts = call.getOperandList();
+      for (int i = 0; i < parts.size(); i++) {
+        SqlNode other = parts.get(i) == null ? null : rewrite(parts.get(i), parent);
+        if (other != null) {
+          call.setOperand(i, other);
+        }
+      }
+    }
+  }
+
+  /** Null if a node stays as it is. */
+  private static @Nullable SqlNode rewrite(SqlNode node, SqlNode parent) {
+    SqlParserPos position = node.getParserPosition();
+    Interval interval = Interval.of(node);
+    if (interval != null) {
+      if (parent.getKind() != SqlKind.PRECEDING && parent.getKind() != SqlKind.FOLLOWING) {
+        throw TimeFunctions.misplacedInterval();
+      }
+      return interval.literal(position);
+    }
+    if (node instanceof SqlUnknownLiteral literal) {
+      return Literals.time(literal);
+    }
+    if (node instanceof SqlJoin join) {
+      return commaLast(join);
+    }
+    if (!(node instanceof SqlBasicCall call)) {
+      return null;
+    }
+    check(call);
+    if (COMPARISONS.contains(call.getKind())) {
+      return comparison(call);
+    }
+    return switch (call.getKind()) {
+      case IN, NOT_IN, SOME, ALL -> parent.getKind() == SqlKind.CAST ? null : Subqueries.hide(call);
+      case PLUS, MINUS -> shift(call);
+      case ITEM ->
+          call.operand(1) instanceof SqlBasicCall type
+                  && type.getKind() == SqlKind.CAST
+                  && SqlUtil.isNullLiteral(type.operand(0), false)
+              ? SqlStdOperatorTable.CAST.createCall(position, call.operand(0), type.operand(1))
+              : null;
+      case EXTRACT ->
+          call.operand(0) instanceof SqlIntervalQualifier unit
+                  && Operators.unit(unit).equals("EPOCH")
+              ? epoch(call.operand(1), position)
+              : null;
+      case OTHER_FUNCTION -> isEpochOfInterval(call) ? epoch(call.operand(1), position) : null;
+      case SAFE_CAST -> {
+        SupportedSyntax.checkCast(call);
+        SqlNode type =
+            SqlStdOperatorTable.CAST.createCall(
+                position, SqlLiteral.createNull(position), call.operand(1));
+        yield Operators.TRY_CAST.createCall(position, call.operand(0), type);
+      }
+      case WITHIN_GROUP -> percentile(call);
+      case STRING_AGG -> stringAgg(call);
+      default -> null;
+    };
+  }
+
+  /** Refuses the calls that Calcite would get wrong. */
+  private static void check(SqlBasicCall call) {
+    // Its grammar reads a + b || c as a + (b || c).
+    if (Operators.isArithmetic(call)
+        && call.getOperandList().stream()
+            .anyMatch(side -> SqlUtil.isCallTo(side, SqlStdOperatorTable.CONCAT))) {
+      throw TableException.invalid("arithmetic beside || needs brackets, as in (a + 1) || 'x'");
+    }
+    // It shortens %% to %, whatever the escape is.
+    if (call.getKind() == SqlKind.LIKE
+        && call.operandCount() == 3
+        && call.operand(2) instanceof SqlCharStringLiteral escape
+        && "%".equals(escape.toValue())) {
+      throw TableException.invalid("the escape character can't be %s", "%");
+    }
+  }
+
+  /** Makes {@code a, b RIGHT JOIN c} join b and c first. The grammar goes from left to right. */
+  private static @Nullable SqlNode commaLast(SqlJoin join) {
+    if (!join.isNatural()
+        && join.getConditionType() != JoinConditionType.USING
+        && !join.getJoinType().generatesNullsOnLeft()) {
+      return null;
+    }
+    for (SqlJoin above = join; above.getLeft() instanceof SqlJoin below; above = below) {
+      if (below.getJoinType() == JoinType.COMMA) {
+        above.setLeft(below.getRight());
+        below.setRight(join);
+        return below;
+      }
+    }
+    return null;
+  }
+
+  private static @Nullable SqlNode shift(SqlBasicCall sum) {
+    Interval right = Interval.signed(sum);
+    if (right != null) {
+      return right.addTo(sum.operand(0), sum.getParserPosition());
+    }
+    Interval left = sum.getKind() == SqlKind.PLUS ? Interval.of(sum.operand(0)) : null;
+    return left == null ? null : left.addTo(sum.operand(1), sum.getParserPosition());
+  }
+
+  /** Compares intervals and differences of times as microseconds. */
+  private static @Nullable SqlNode comparison(SqlBasicCall call) {
+    List<SqlNode> sides = call.getOperandList();
+    if (sides.stream().allMatch(side -> Interval.of(side) == null)) {
+      return null;
+    }
+    return call.getOperator()
+        .createCall(call.getParserPosition(), sides.stream().map(Rewrites::length).toList());
+  }
+
+  private static SqlNode length(SqlNode node) {
+    Interval interval = Interval.of(node);
+    if (interval != null) {
+      return interval.length();
+    }
+    if (!isDifference(node)) {
+      throw TimeFunctions.misplacedInterval();
+    }
+    SqlCall times = (SqlCall) node;
+    SqlParserPos position = node.getParserPosition();
+    return Operators.TIMESTAMPDIFF.createCall(
+        position,
+        SqlLiteral.createCharString("MICROSECOND", position),
+        times.operand(1),
+        times.operand(0));
+  }
+
+  private static boolean isDifference(SqlNode node) {
+    return node instanceof SqlBasicCall call
+        && call.getOperator().equals(SqlStdOperatorTable.MINUS)
+        && Interval.signed(call) == null;
+  }
+
+  private static boolean isInterval(SqlNode node) {
+    return isDifference(node) || Interval.of(node) != null;
+  }
+
+  private static boolean isEpochOfInterval(SqlBasicCall call) {
+    return call.getOperator().getName().equalsIgnoreCase(Operators.DATE_PART.getName())
+        && call.operandCount() == 2
+        && call.operand(0) instanceof SqlCharStringLiteral unit
+        && "EPOCH".equalsIgnoreCase(unit.toValue())
+        && isInterval(call.operand(1));
+  }
+
+  /** Calcite believes that these seconds are whole. */
+  private static SqlNode epoch(SqlNode from, SqlParserPos position) {
+    if (isDifference(from)) {
+      return Operators.EPOCH_OF_MINUS.createCall(position, ((SqlCall) from).getOperandList());
+    }
+    return isInterval(from)
+        ? SqlStdOperatorTable.DIVIDE.createCall(
+            position, length(from), SqlLiteral.createExactNumeric("1000000", position))
+        : Operators.DATE_PART.createCall(
+            position, SqlLiteral.createCharString("EPOCH", position), from);
+  }
+
+  /** Makes the sort key of {@code PERCENTILE_CONT(f) WITHIN GROUP (ORDER BY x)} an argument. */
+  private static @Nullable SqlNode percentile(SqlBasicCall within) {
+    SqlCall call = within.operand(0);
+    SqlNodeList order = within.operand(1);
+    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    if (!name.equals("PERCENTILE_CONT") && !name.equals("PERCENTILE_DISC")) {
+      return null;
+    }
+    if (call.operandCount() != 1 || order.size() != 1) {
+      throw TableException.invalid("%s takes one fraction and one sort key", name);
+    }
+    SqlNode value = order.getFirst();
+    String direction = "";
+    while (value.isA(Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST))) {
+      direction += value.getKind() == SqlKind.DESCENDING ? Aggregates.DESCENDING : "";
+      value = ((SqlCall) value).operand(0);
+    }
+    return Aggregates.named(name.replace("PERCENTILE", "QUANTILE") + direction)
+        .createCall(
+            call.getFunctionQuantifier(), within.getParserPosition(), value, call.operand(0));
+  }
+
+  /** The parser makes an ORDER BY the last argument. */
+  private static SqlNode stringAgg(SqlBasicCall call) {
+    SqlParserPos position = call.getParserPosition();
+    List<SqlNode> a = call.getOperandList();
+    boolean isOrdered = a.getLast() instanceof SqlNodeList;
+    SqlNode ours =
+        Aggregates.named("STRING_AGG")
+            .createCall(
+                call.getFunctionQuantifier(),
+                position,
+                a.subList(0, a.size() - (isOrdered ? 1 : 0)));
+    return isOrdered
+        ? SqlStdOperatorTable.WITHIN_GROUP.createCall(position, ours, a.getLast())
+        : ours;
+  }
+}

@@ -1,0 +1,432 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Branch;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.util.text.Printable;
+import java.math.BigDecimal;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.apache.calcite.avatica.util.ByteString;
+import org.apache.calcite.avatica.util.TimeUnitRange;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rex.RexBuilder;
+import org.apache.calcite.rex.RexCall;
+import org.apache.calcite.rex.RexDynamicParam;
+import org.apache.calcite.rex.RexInputRef;
+import org.apache.calcite.rex.RexLiteral;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexSubQuery;
+import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.fun.SqlLikeOperator;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.fun.SqlTrimFunction;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.util.Sarg;
+import org.apache.calcite.util.TimestampString;
+
+/**
+ * Turns Calcite's scalar expressions into ours. Types are inferred again from the columns, so the
+ * result contains only explicit casts and those that Calcite needs.
+ */
+final class Scalars {
+
+  /** Expressions are traversed recursively. */
+  private static final int DEPTH_MAX = 250;
+
+  private final RexBuilder builder;
+  private final List<String> parameters;
+  private final Literal now;
+  private int depth;
+
+  /**
+   * @param parameters the values of the placeholders, as strings
+   */
+  Scalars(RexBuilder builder, List<String> parameters, long now) {
+    this.now = new Literal(Type.TIMESTAMP, now);
+    this.builder = builder;
+    this.parameters = parameters;
+  }
+
+  /** Translates an expression over the given columns. */
+  Expression translate(RexNode node, List<Expression> columns) {
+    if (++depth > DEPTH_MAX) {
+      throw TableException.invalid("an expression can't be deeper than %d", DEPTH_MAX);
+    }
+    Expression translated = translateNode(node, columns);
+    depth--;
+    return translated;
+  }
+
+  private Expression translateNode(RexNode node, List<Expression> columns) {
+    if (SqlTypeUtil.isInterval(node.getType())) {
+      throw TimeFunctions.misplacedInterval();
+    }
+    return switch (node) {
+      case RexInputRef input -> columns.get(input.getIndex());
+      case RexLiteral literal -> literal(literal);
+      case RexDynamicParam parameter -> parameter(parameter);
+      case RexSubQuery unused -> throw unsupported("a subquery in this place");
+      case RexCall call -> call(call, columns);
+      default -> throw unsupported(node.toString());
+    };
+  }
+
+  static TableException unsupported(String what) {
+    String one = Printable.abbreviate(what, 100);
+    return TableException.invalid("'%s' can't be computed for tables", one);
+  }
+
+  private List<Expression> all(List<RexNode> nodes, List<Expression> columns) {
+    List<Expression> all = new ArrayList<>();
+    for (RexNode node : nodes) {
+      all.add(translate(node, columns));
+    }
+    return all;
+  }
+
+  // ---- constants
+
+  static Literal literal(RexLiteral literal) {
+    RelDataType sql = literal.getType();
+    Type type = SqlTypes.of(sql);
+    if (literal.isNull()) {
+      return new Literal(type, null);
+    }
+    return switch (type.kind()) {
+      case BOOL -> RexLiteral.booleanValue(literal) ? Expressions.TRUE : Expressions.FALSE;
+      case I32, I64 -> Expressions.literal(value(literal, BigDecimal.class).longValueExact());
+      case F32, F64 -> Expressions.literal(value(literal, Double.class));
+      case DECIMAL -> Expressions.literal(value(literal, BigDecimal.class));
+      case DATE -> new Literal(type, (long) value(literal, Integer.class));
+      case TIMESTAMP -> Expressions.literal(type, value(literal, TimestampString.class).toString());
+      case TEXT -> Expressions.literal(value(literal, String.class));
+      case BYTES -> new Literal(type, value(literal, ByteString.class).getBytes());
+    };
+  }
+
+  private static <T> T value(RexLiteral literal, Class<T> type) {
+    return Objects.requireNonNull(literal.getValueAs(type));
+  }
+
+  /** The value of a placeholder. Numbers keep all their digits. */
+  private Literal parameter(RexDynamicParam parameter) {
+    int i = parameter.getIndex();
+    if (i >= parameters.size()) {
+      throw TableException.invalid("there is no value for parameter %d", i + 1);
+    }
+    String text = parameters.get(i);
+    Type type = SqlTypes.of(parameter.getType());
+    if (!type.isNumber() || type.isFloat()) {
+      return Expressions.literal(type, text);
+    }
+    try {
+      BigDecimal number = new BigDecimal(text.strip());
+      return number.scale() == 0 && number.precision() <= Type.MAX_PRECISION
+          ? Expressions.literal(number.longValueExact())
+          : type.isInteger() && number.scale() == 0
+              ? Expressions.literal(type, text)
+              : Expressions.literal(number);
+    } catch (NumberFormatException e) {
+      throw TableException.invalid("parameter %d is not a number", i + 1);
+    }
+  }
+
+  /** A number of rows. */
+  long count(RexNode node) {
+    Literal count = (Literal) translate(node, List.of());
+    if (count.value() instanceof Long n && count.type().scale() == 0) {
+      return n;
+    }
+    throw TableException.invalid("LIMIT and OFFSET take whole numbers");
+  }
+
+  // ---- calls
+
+  private Expression call(RexCall call, List<Expression> columns) {
+    switch (call.getKind()) {
+      case SEARCH:
+        return search(call, columns);
+      case EXTRACT:
+        return TimeFunctions.extract(unit(call, 0), translate(call.getOperands().get(1), columns));
+      case FLOOR:
+        if (call.getOperands().size() == 2) {
+          Expression time = translate(call.getOperands().getFirst(), columns);
+          return Expressions.cast(TimeFunctions.truncate(unit(call, 1), time), time.type());
+        }
+        break;
+      case TRIM:
+        return trim(call, columns);
+      default:
+        break;
+    }
+    if (call.getOperator().equals(SqlStdOperatorTable.CONCAT)) {
+      return Expressions.concat(all(chain(call), columns));
+    }
+    List<Expression> a = all(call.getOperands(), columns);
+    return switch (call.getKind()) {
+      case AND -> Expressions.and(a);
+      case OR -> or(a);
+      case NOT -> Expressions.not(a.getFirst());
+      case EQUALS -> Expressions.equal(a.get(0), a.get(1));
+      case NOT_EQUALS -> Expressions.compare(Comparison.NOT_EQUAL, a.get(0), a.get(1));
+      case LESS_THAN -> Expressions.compare(Comparison.LESS, a.get(0), a.get(1));
+      case LESS_THAN_OR_EQUAL -> Expressions.compare(Comparison.LESS_OR_EQUAL, a.get(0), a.get(1));
+      case GREATER_THAN -> Expressions.compare(Comparison.GREATER, a.get(0), a.get(1));
+      case GREATER_THAN_OR_EQUAL ->
+          Expressions.compare(Comparison.GREATER_OR_EQUAL, a.get(0), a.get(1));
+      case IS_NULL, IS_UNKNOWN -> Expressions.isNull(a.getFirst());
+      case IS_NOT_NULL -> Expressions.not(Expressions.isNull(a.getFirst()));
+      case IS_TRUE -> isTrue(a.getFirst());
+      case IS_NOT_TRUE -> Expressions.not(isTrue(a.getFirst()));
+      case IS_FALSE -> isTrue(Expressions.not(a.getFirst()));
+      case IS_NOT_FALSE -> Expressions.not(isTrue(Expressions.not(a.getFirst())));
+      case IS_NOT_DISTINCT_FROM -> same(call, a);
+      case IS_DISTINCT_FROM -> Expressions.not(same(call, a));
+      case CASE -> choose(a);
+      case COALESCE -> Expressions.coalesce(a);
+      case CAST -> cast(call, a.getFirst());
+      case PLUS -> Expressions.call(Function.ADD, a);
+      case MINUS -> Expressions.call(Function.SUBTRACT, a);
+      case TIMES -> Expressions.call(Function.MULTIPLY, a);
+      case DIVIDE -> Expressions.call(Function.DIVIDE, a);
+      case MOD -> Expressions.call(Function.MODULO, a);
+      case MINUS_PREFIX -> Expressions.call(Function.NEGATE, a);
+      case PLUS_PREFIX -> a.getFirst();
+      case FLOOR -> Expressions.call(Function.FLOOR, a);
+      case CEIL -> Expressions.call(Function.CEIL, a);
+      case LIKE -> like(a, ((SqlLikeOperator) call.getOperator()).isCaseSensitive());
+      default -> named(call, a);
+    };
+  }
+
+  /** Functions that Calcite knows by name only. */
+  private Expression named(RexCall call, List<Expression> a) {
+    return switch (call.getOperator().getName().toUpperCase(Locale.ROOT)) {
+      case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "/" -> Expressions.call(Function.DIVIDE, a);
+      case "%", "MOD" -> Expressions.call(Function.MODULO, a);
+      case "ABS" -> Expressions.call(Function.ABS, a);
+      case "SIGN" -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64);
+      case "ROUND" -> Expressions.call(Function.ROUND, a);
+      case "SQRT" -> Expressions.call(Function.SQRT, a);
+      case "EXP" -> Expressions.call(Function.EXP, a);
+      case "LN" -> Expressions.call(Function.LN, a);
+      case "LOG10" -> Expressions.call(Function.LOG10, a);
+      case "POWER" -> Expressions.call(Function.POWER, a);
+      case "LTRIM" -> Expressions.call(Function.LTRIM, a);
+      case "RTRIM" -> Expressions.call(Function.RTRIM, a);
+      case "LOWER" -> Expressions.call(Function.LOWER, a);
+      case "UPPER" -> Expressions.call(Function.UPPER, a);
+      case "CHAR_LENGTH", "CHARACTER_LENGTH", "LENGTH" -> Expressions.call(Function.LENGTH, a);
+      case "SUBSTRING", "SUBSTR" -> Expressions.call(Function.SUBSTRING, a);
+      case "LEFT" -> Expressions.call(Function.LEFT, a);
+      case "RIGHT" -> Expressions.call(Function.RIGHT, a);
+      case "GREATEST" -> Expressions.greatest(a);
+      case "LEAST" -> Expressions.least(a);
+      case "DATE_TRUNC" -> TimeFunctions.truncate(TimeFunctions.unit(a.get(0)), a.get(1));
+      case "DATE" -> Expressions.cast(a.getFirst(), Type.DATE);
+      case "DAY" -> Expressions.call(Function.DAY, a);
+      case "TIMESTAMPADD" -> TimeFunctions.add(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "TIMESTAMPDIFF" ->
+          TimeFunctions.difference(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "DATE_DIFF", "DATEDIFF" ->
+          TimeFunctions.boundaries(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
+      case "DATE_PART" -> TimeFunctions.extract(TimeFunctions.unit(a.get(0)), a.get(1));
+      case "$EPOCH_OF_MINUS" -> TimeFunctions.epochOfMinus(a.get(0), a.get(1));
+      case "LAST_DAY" -> TimeFunctions.lastDay(a.getFirst());
+      case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
+        if (!a.isEmpty()) {
+          throw unsupported(call.toString());
+        }
+        yield now;
+      }
+      case "CURRENT_DATE" -> Expressions.cast(now, Type.DATE);
+      case "+" ->
+          Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
+      case "-" -> Expressions.call(Function.SUBTRACT, a);
+      case "$TRY_CAST" -> {
+        if (call.getOperands().getFirst() instanceof RexLiteral constant
+            && constant.getValue2() instanceof String text) {
+          SourceText.check(text, SqlTypes.of(call.getType()));
+        }
+        yield tryCast(a.getFirst(), call.getType());
+      }
+      case "STRLEN" ->
+          Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
+      case "POSITION" -> Expressions.call(Function.STRPOS, a.reversed());
+      case "STRPOS" -> Expressions.call(Function.STRPOS, a);
+      case "CONTAINS" -> Expressions.call(Function.CONTAINS, a);
+      case "SPLIT_PART" -> Expressions.call(Function.SPLIT_PART, a);
+      case "REGEXP_MATCHES", "REGEXP_LIKE" -> Expressions.call(Function.REGEXP_MATCHES, a);
+      case "REGEXP_FULL_MATCH" -> Expressions.call(Function.REGEXP_FULL_MATCH, a);
+      case "REGEXP_EXTRACT" -> Expressions.call(Function.REGEXP_EXTRACT, a);
+      case "REGEXP_REPLACE" -> Expressions.call(Function.REGEXP_REPLACE, a);
+      case "REPLACE" -> Expressions.call(Function.REPLACE, a);
+      case "CONCAT" -> Expressions.call(Function.CONCAT, a);
+      case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
+      case "ENDS_WITH" -> Expressions.call(Function.ENDS_WITH, a);
+      default -> throw unsupported(call.toString());
+    };
+  }
+
+  /** Equalities of one value with constants become an IN, which an index can answer. */
+  private static Expression or(List<Expression> terms) {
+    List<Literal> list = new ArrayList<>();
+    Expression value =
+        terms.getFirst() instanceof Expression.Compare first ? first.left() : terms.getFirst();
+    for (Expression term : terms) {
+      if (term instanceof Expression.Compare c
+          && c.comparison() == Comparison.EQUAL
+          && c.left().equals(value)
+          && c.right() instanceof Literal constant) {
+        list.add(constant);
+      }
+    }
+    return list.size() == terms.size()
+        ? Expressions.in(value, list)
+        : Expressions.or(terms.toArray(Expression[]::new));
+  }
+
+  /** The operands of a chain such as {@code a || b || c}. */
+  private static List<RexNode> chain(RexCall call) {
+    Deque<RexNode> operands = new ArrayDeque<>();
+    RexNode rest = call;
+    while (rest instanceof RexCall link && link.getOperator().equals(call.getOperator())) {
+      operands.addFirst(link.getOperands().getLast());
+      rest = link.getOperands().getFirst();
+    }
+    operands.addFirst(rest);
+    return List.copyOf(operands);
+  }
+
+  private static Expression isTrue(Expression condition) {
+    return Expressions.choose(List.of(new Branch(condition, Expressions.TRUE)), Expressions.FALSE);
+  }
+
+  /**
+   * Equality for which NULL equals NULL. Nullable operands are compared in two parts, as
+   * equalities: a join can use these as keys.
+   */
+  private static Expression same(RexCall call, List<Expression> a) {
+    Expression.Compare equal = (Expression.Compare) Expressions.equal(a.get(0), a.get(1));
+    if (call.getOperands().stream().noneMatch(node -> node.getType().isNullable())) {
+      return equal;
+    }
+    return Expressions.and(
+        Expressions.equal(known(equal.left()), known(equal.right())),
+        Expressions.equal(Expressions.isNull(a.get(0)), Expressions.isNull(a.get(1))));
+  }
+
+  /** A value, or any constant when it is NULL. */
+  private static Expression known(Expression value) {
+    Type type = value.type();
+    Object some =
+        switch (type.storage()) {
+          case LONG -> 0L;
+          case DOUBLE -> 0.0;
+          case BYTES -> new byte[0];
+        };
+    return Expressions.coalesce(List.of(value, new Literal(type, some)));
+  }
+
+  /** Builds a CASE from alternating conditions and values, followed by the ELSE value. */
+  private static Expression choose(List<Expression> a) {
+    List<Branch> branches = new ArrayList<>();
+    for (int i = 0; i + 1 < a.size(); i += 2) {
+      branches.add(new Branch(a.get(i), a.get(i + 1)));
+    }
+    return Expressions.choose(branches, a.getLast());
+  }
+
+  private static Expression cast(RexCall call, Expression value) {
+    Type type = SqlTypes.of(call.getType());
+    // Calcite only means to widen, but does not know how many digits a parameter or a sum has.
+    boolean rounds =
+        type.isNumber()
+            && !type.isFloat()
+            && (value.type().isFloat() || value.type().scale() > type.scale());
+    Type widest = type.isFloat() ? Type.F64 : Type.I64;
+    if (rounds || ((type.isInteger() || type.isFloat()) && value.type().equals(widest))) {
+      return value;
+    }
+    boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
+    return same && value.type().precision() >= type.precision()
+        ? value
+        : Expressions.cast(
+            value,
+            type.kind() == Type.Kind.DECIMAL
+                ? Type.decimal(Type.MAX_PRECISION, type.scale())
+                : type);
+  }
+
+  /** Other casts take the nearest of our types; here its range would decide what is NULL. */
+  private static Expression tryCast(Expression value, RelDataType to) {
+    SqlTypeName name = to.getSqlTypeName();
+    if (name == SqlTypeName.TINYINT
+        || name == SqlTypeName.SMALLINT
+        || (name == SqlTypeName.DECIMAL && to.getPrecision() > Type.MAX_PRECISION)) {
+      throw TableException.invalid("there is no type %s in tables", to);
+    }
+    return Expressions.tryCast(value, SqlTypes.of(to));
+  }
+
+  private Expression trim(RexCall call, List<Expression> columns) {
+    List<RexNode> a = call.getOperands();
+    Function function =
+        switch (value((RexLiteral) a.getFirst(), SqlTrimFunction.Flag.class)) {
+          case BOTH -> Function.TRIM;
+          case LEADING -> Function.LTRIM;
+          case TRAILING -> Function.RTRIM;
+        };
+    return Expressions.call(function, translate(a.get(2), columns), translate(a.get(1), columns));
+  }
+
+  /** A pattern whose escape character is the one that was given, or none. */
+  private static Expression like(List<Expression> a, boolean isCaseSensitive) {
+    Expression text = a.getFirst();
+    Expression escape = a.size() > 2 ? a.get(2) : Expressions.literal("");
+    Expression pattern = Expressions.call(Function.LIKE_ESCAPE, a.get(1), escape);
+    if (!isCaseSensitive) {
+      text = Expressions.call(Function.LOWER, text);
+      pattern = Expressions.call(Function.LOWER, pattern);
+    }
+    return Expressions.call(Function.LIKE, text, Rewriter.fold(pattern));
+  }
+
+  /** Whether a value is in ranges; Calcite derives this from comparisons with constants. */
+  private Expression search(RexCall call, List<Expression> columns) {
+    RexLiteral ranges = (RexLiteral) call.getOperands().get(1);
+    Sarg<?> sarg = value(ranges, Sarg.class);
+    if (!sarg.isPoints() || sarg.pointCount < 2) {
+      return translate(RexUtil.expandSearch(builder, null, call), columns);
+    }
+    Expression value = translate(call.getOperands().getFirst(), columns);
+    List<Literal> list = new ArrayList<>();
+    for (var range : sarg.rangeSet.asRanges()) {
+      RexNode point = builder.makeLiteral(range.lowerEndpoint(), ranges.getType(), true, true);
+      list.add((Literal) translate(point, List.of()));
+    }
+    Expression in = Expressions.in(value, list);
+    return switch (sarg.nullAs) {
+      case UNKNOWN -> in;
+      case TRUE -> Expressions.or(Expressions.isNull(value), in);
+      case FALSE -> Expressions.and(Expressions.not(Expressions.isNull(value)), in);
+    };
+  }
+
+  private static String unit(RexCall call, int operand) {
+    return value((RexLiteral) call.getOperands().get(operand), TimeUnitRange.class).name();
+  }
+}

@@ -1,0 +1,129 @@
+package io.hydrion.module.table.sql;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.util.DeferredJars;
+import io.hydrion.util.OptionalDependency;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
+public final class Sql {
+  /** The longest statement, in characters. */
+  public static final int LENGTH_MAX = 1 << 16;
+
+  private static final int STATEMENTS_MAX = 256;
+
+  /** A plan grows with its text, so a longer statement counts as several in the cache. */
+  private static final int USUAL_LENGTH = 2048;
+
+  /** The plan of a statement depends on nothing else. */
+  private record Key(String text, Map<String, Schema> tables) {}
+
+  /** A statement that has been planned, for any rows, parameters and time. */
+  interface Statement {
+    /**
+     * @param tables the tables by their names, with the schemas that the statement was planned for
+     */
+    Plan plan(Map<String, Scan> tables, List<String> parameters, long now);
+
+    /** Whether the plan is a few operations on one table. */
+    boolean isShort();
+  }
+
+  private static final Cache<Key, Statement> STATEMENTS =
+      Caffeine.newBuilder()
+          .maximumWeight(STATEMENTS_MAX)
+          .weigher((Key key, Statement any) -> 1 + key.text.length() / USUAL_LENGTH)
+          .executor(Runnable::run)
+          .build();
+
+  private Sql() {}
+
+  /**
+   * Plans a query.
+   *
+   * @param tables the tables that it may refer to, each by the name of its scan
+   * @param parameters the values of its placeholders, as strings
+   * @param now the TIMESTAMP that NOW() has in this execution
+   * @param check called periodically; may throw to abort planning
+   * @throws TableException when the statement is invalid, too complex or not a query, or when
+   *     Calcite is missing
+   */
+  public static Plan plan(
+      String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
+    checkLength(text);
+    Map<String, Scan> scans = byName(tables);
+    Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
+    Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);
+    if (lookUp != null && shared != null) {
+      return shared.plan(scans, lookUp.parameters(), now);
+    }
+    return statement(key(text, tables), scans, check).plan(scans, parameters, now);
+  }
+
+  /**
+   * As {@link #plan}, but within microseconds. Null unless the query was planned for the same
+   * tables before, as a few operations on one of them.
+   */
+  public static @Nullable Plan planIfShort(
+      String text, List<Scan> tables, List<String> parameters, long now) {
+    Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
+    Statement known = STATEMENTS.getIfPresent(key(lookUp == null ? text : lookUp.text(), tables));
+    return known == null || !known.isShort()
+        ? null
+        : known.plan(byName(tables), lookUp == null ? parameters : lookUp.parameters(), now);
+  }
+
+  private static Map<String, Scan> byName(List<Scan> tables) {
+    Map<String, Scan> scans = new HashMap<>();
+    tables.forEach(table -> scans.put(table.name(), table));
+    return scans;
+  }
+
+  static void checkLength(String text) {
+    if (text.length() > LENGTH_MAX) {
+      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
+    }
+  }
+
+  private static Key key(String text, List<Scan> tables) {
+    Map<String, Schema> schemas = new HashMap<>();
+    tables.forEach(table -> schemas.put(table.name(), table.schema()));
+    return new Key(text, schemas);
+  }
+
+  /** Null if the statement is refused: the error should be about the text that the client wrote. */
+  private static @Nullable Statement tryPlan(Key key, Map<String, Scan> tables, Runnable check) {
+    try {
+      return statement(key, tables, check);
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.INVALID) {
+        throw e;
+      }
+      return null;
+    }
+  }
+
+  private static Statement statement(Key key, Map<String, Scan> tables, Runnable check) {
+    Statement known = STATEMENTS.getIfPresent(key);
+    if (known != null) {
+      return known;
+    }
+    DeferredJars.load();
+    Statement planned;
+    try {
+      planned = Planner.plan(SourceText.withoutComments(key.text), tables, check);
+    } catch (NoClassDefFoundError e) {
+      throw TableException.invalid("%s", OptionalDependency.SQL.neededBy("SQL"));
+    }
+    STATEMENTS.put(key, planned);
+    return planned;
+  }
+}

@@ -1,0 +1,157 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rel.type.RelDataTypeFactory;
+import org.apache.calcite.rel.type.RelDataTypeSystemImpl;
+import org.apache.calcite.rel.type.StructKind;
+import org.apache.calcite.sql.type.SqlTypeFactoryImpl;
+import org.apache.calcite.sql.type.SqlTypeName;
+
+/**
+ * Maps our column types to Calcite's and back. Each statement has its own instance. Every planning
+ * step asks it for the columns of relations, so it also stops statements that grow without bound.
+ */
+final class SqlTypes extends SqlTypeFactoryImpl {
+  /** The maximum number of relations that planning may examine; a TPC-H query needs up to 400. */
+  private static final int RELATIONS_MAX = 10_000;
+
+  /** The maximum total number of columns in these relations. */
+  private static final int COLUMNS_MAX = 1_000_000;
+
+  private final Runnable check;
+  private int relations;
+  private int columns;
+
+  /**
+   * @param check called periodically during planning; may throw to abort
+   */
+  SqlTypes(Runnable check) {
+    super(new Rules());
+    this.check = check;
+  }
+
+  /** The typing rules in which our SQL differs from Calcite's. */
+  private static final class Rules extends RelDataTypeSystemImpl {
+    private static final int MICROSECONDS = 6;
+
+    @Override
+    public int getMaxPrecision(SqlTypeName name) {
+      return switch (name) {
+        // Enough to keep Calcite from rounding; the actual precision is known only on use.
+        case DECIMAL -> 4 * Type.MAX_PRECISION;
+        case TIMESTAMP -> MICROSECONDS;
+        default -> super.getMaxPrecision(name);
+      };
+    }
+
+    @Override
+    public int getMaxScale(SqlTypeName name) {
+      return name == SqlTypeName.DECIMAL ? 2 * Type.MAX_PRECISION : super.getMaxScale(name);
+    }
+
+    @Override
+    public int getDefaultPrecision(SqlTypeName name) {
+      return switch (name) {
+        case DECIMAL -> Type.MAX_PRECISION;
+        case TIMESTAMP -> MICROSECONDS;
+        default -> super.getDefaultPrecision(name);
+      };
+    }
+
+    @Override
+    public RelDataType deriveSumType(RelDataTypeFactory types, RelDataType argument) {
+      SqlTypeName sum =
+          switch (argument.getSqlTypeName()) {
+            case TINYINT, SMALLINT, INTEGER, BIGINT -> SqlTypeName.BIGINT;
+            case REAL, FLOAT, DOUBLE -> SqlTypeName.DOUBLE;
+            default -> null;
+          };
+      return sum == null ? argument : nullableAs(types, types.createSqlType(sum), argument);
+    }
+
+    @Override
+    public RelDataType deriveAvgAggType(RelDataTypeFactory types, RelDataType argument) {
+      return nullableAs(types, types.createSqlType(SqlTypeName.DOUBLE), argument);
+    }
+
+    private static RelDataType nullableAs(
+        RelDataTypeFactory types, RelDataType type, RelDataType other) {
+      return types.createTypeWithNullability(type, other.isNullable());
+    }
+
+    @Override
+    public boolean shouldConvertRaggedUnionTypesToVarying() {
+      return true;
+    }
+  }
+
+  @Override
+  public Charset getDefaultCharset() {
+    return StandardCharsets.UTF_8;
+  }
+
+  @Override
+  public RelDataType createStructType(
+      StructKind kind, List<RelDataType> types, List<String> names) {
+    check.run();
+    relations++;
+    columns += names.size();
+    if (relations > RELATIONS_MAX || columns > COLUMNS_MAX) {
+      throw TableException.invalid("the statement is too complex");
+    }
+    return super.createStructType(kind, types, names);
+  }
+
+  RelDataType of(Type type, boolean nullable) {
+    RelDataType sql =
+        switch (type.kind()) {
+          case BOOL -> createSqlType(SqlTypeName.BOOLEAN);
+          case I32 -> createSqlType(SqlTypeName.INTEGER);
+          case I64 -> createSqlType(SqlTypeName.BIGINT);
+          case F32 -> createSqlType(SqlTypeName.REAL);
+          case F64 -> createSqlType(SqlTypeName.DOUBLE);
+          case DECIMAL -> createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale());
+          case DATE -> createSqlType(SqlTypeName.DATE);
+          case TIMESTAMP -> createSqlType(SqlTypeName.TIMESTAMP);
+          case TEXT -> createSqlType(SqlTypeName.VARCHAR);
+          case BYTES -> createSqlType(SqlTypeName.VARBINARY);
+        };
+    return createTypeWithNullability(sql, nullable);
+  }
+
+  /** Our type for an SQL type. An interval is the number of its months or milliseconds. */
+  static Type of(RelDataType type) {
+    SqlTypeName name = type.getSqlTypeName();
+    if (SqlTypeName.INTERVAL_TYPES.contains(name)) {
+      return Type.I64;
+    }
+    return switch (name) {
+      case BOOLEAN -> Type.BOOL;
+      case TINYINT, SMALLINT, INTEGER -> Type.I32;
+      case BIGINT -> Type.I64;
+      case REAL -> Type.F32;
+      case FLOAT, DOUBLE -> Type.F64;
+      case DECIMAL -> decimal(type);
+      case DATE -> Type.DATE;
+      case TIMESTAMP -> Type.TIMESTAMP;
+      case CHAR, VARCHAR, NULL -> Type.TEXT;
+      case BINARY, VARBINARY -> Type.BYTES;
+      default -> throw TableException.invalid("there is no type %s in tables", name);
+    };
+  }
+
+  /** Calcite reads strings as decimals with more digits than we support; F64 preserves the most. */
+  private static Type decimal(RelDataType type) {
+    if (type.getScale() > Type.MAX_PRECISION) {
+      return Type.F64;
+    }
+    int digits = type.getPrecision();
+    boolean most = digits == RelDataType.PRECISION_NOT_SPECIFIED || digits > Type.MAX_PRECISION;
+    return Type.decimal(most ? Type.MAX_PRECISION : digits, Math.max(0, type.getScale()));
+  }
+}

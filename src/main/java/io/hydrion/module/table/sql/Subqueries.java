@@ -1,0 +1,285 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.apache.calcite.plan.RelOptUtil;
+import org.apache.calcite.rel.RelHomogeneousShuttle;
+import org.apache.calcite.rel.RelNode;
+import org.apache.calcite.rel.core.Aggregate;
+import org.apache.calcite.rel.core.Correlate;
+import org.apache.calcite.rel.core.CorrelationId;
+import org.apache.calcite.rel.core.Filter;
+import org.apache.calcite.rel.core.Join;
+import org.apache.calcite.rel.core.JoinRelType;
+import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.rex.RexBuilder;
+import org.apache.calcite.rex.RexCall;
+import org.apache.calcite.rex.RexNode;
+import org.apache.calcite.rex.RexOver;
+import org.apache.calcite.rex.RexShuttle;
+import org.apache.calcite.rex.RexSubQuery;
+import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDataTypeSpec;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.util.ImmutableBitSet;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps from Calcite the subqueries that it would rewrite wrongly. */
+final class Subqueries {
+  private Subqueries() {}
+
+  /**
+   * Hides a comparison with a subquery behind one of our casts; null for one with a list. Calcite
+   * would simplify it as if it were NULL only when its left side is.
+   */
+  static @Nullable SqlNode hide(SqlCall test) {
+    SqlParserPos position = test.getParserPosition();
+    SqlNode type =
+        new SqlDataTypeSpec(new SqlBasicTypeNameSpec(SqlTypeName.BOOLEAN, position), position);
+    return test.operand(1).isA(SqlKind.QUERY)
+        ? SqlStdOperatorTable.CAST.createCall(position, test, type)
+        : null;
+  }
+
+  /** Undoes {@link #hide} in conditions, so that they can become plain joins. */
+  private static RelNode reveal(RelNode node) {
+    if (!(node instanceof Filter || node instanceof Join)) {
+      return node;
+    }
+    return node.accept(
+        new RexShuttle() {
+          @Override
+          public RexNode visitCall(RexCall call) {
+            if (call.getOperator().equals(Operators.CAST)
+                && SqlTypeUtil.isBoolean(call.getType())) {
+              RexNode test = call.getOperands().getFirst();
+              if ((test.isA(SqlKind.NOT) ? RexUtil.not(test) : test)
+                  .isA(Set.of(SqlKind.IN, SqlKind.SOME))) {
+                return test;
+              }
+            }
+            return super.visitCall(call);
+          }
+        });
+  }
+
+  /**
+   * Rewrites the subqueries of a plan into forms that Calcite removes correctly.
+   *
+   * @throws TableException for one that has no such form
+   */
+  static RelNode normalize(RelNode plan) {
+    return plan.accept(
+        new RelHomogeneousShuttle() {
+          @Override
+          public RelNode visit(RelNode original) {
+            RelNode node = reveal(super.visit(original));
+            List<RexNode> conditions =
+                node instanceof Filter filter
+                    ? RelOptUtil.conjunctions(filter.getCondition())
+                    : List.of();
+            RelNode normal =
+                node.accept(
+                    new RexShuttle() {
+                      @Override
+                      public RexNode visitOver(RexOver over) {
+                        if (!subqueriesOf(over).isEmpty()) {
+                          throw TableException.invalid(
+                              "a window function can't have a subquery: put it in FROM");
+                        }
+                        return super.visitOver(over);
+                      }
+
+                      @Override
+                      public RexNode visitSubQuery(RexSubQuery subquery) {
+                        check(subquery, conditions.contains(subquery));
+                        RexNode test = normalize((RexSubQuery) super.visitSubQuery(subquery));
+                        return subquery.getKind() == SqlKind.IN
+                                && subquery.getType().isNullable()
+                                && !isTerm(subquery, node)
+                            ? threeValued(test, node.getCluster().getRexBuilder())
+                            : test;
+                      }
+                    });
+            if (normal instanceof Join join) {
+              checkJoin(join);
+            }
+            return normal;
+          }
+        });
+  }
+
+  /** For {@code <> SOME}, Calcite looks up columns by names that others may have too. */
+  private static RexNode normalize(RexSubQuery subquery) {
+    RelNode rows = normalize(subquery.rel);
+    if (!subquery.getOperator().equals(SqlStdOperatorTable.SOME_NE)) {
+      return subquery.clone(rows);
+    }
+    return rows.getCluster()
+        .getRexBuilder()
+        .makeCall(
+            SqlStdOperatorTable.OR,
+            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_LT),
+            RexSubQuery.some(rows, subquery.operands, SqlStdOperatorTable.SOME_GT));
+  }
+
+  /** Whether a subquery, or its negation, is a condition of its own in WHERE or ON. */
+  private static boolean isTerm(RexSubQuery subquery, RelNode node) {
+    List<RexNode> terms = new ArrayList<>();
+    RexNode condition =
+        node instanceof Filter filter
+            ? filter.getCondition()
+            : node instanceof Join join ? join.getCondition() : null;
+    RelOptUtil.decomposeConjunction(condition, terms);
+    return terms.contains(subquery) || terms.contains(RexUtil.not(subquery));
+  }
+
+  /**
+   * Below IS TRUE and the like, Calcite takes a short cut that confuses an unknown IN with a true
+   * one. It takes none inside a CASE; our casts keep it from simplifying this one away.
+   */
+  private static RexNode threeValued(RexNode test, RexBuilder builder) {
+    RelDataType number = ((SqlTypes) builder.getTypeFactory()).of(Type.I64, true);
+    RexNode choice =
+        builder.makeCall(
+            SqlStdOperatorTable.CASE,
+            builder.makeCall(Operators.CAST, builder.makeLiteral(true)),
+            builder.makeCall(number, Operators.CAST, List.of(test)),
+            builder.makeNullLiteral(number));
+    return builder.makeCall(test.getType(), Operators.CAST, List.of(choice));
+  }
+
+  private static List<RexSubQuery> subqueriesOf(RexNode expression) {
+    List<RexSubQuery> all = new ArrayList<>();
+    RexNode unused =
+        expression.accept(
+            new RexShuttle() {
+              @Override
+              public RexNode visitSubQuery(RexSubQuery subquery) {
+                all.add(subquery);
+                return super.visitSubQuery(subquery);
+              }
+            });
+    return all;
+  }
+
+  private static boolean isCorrelated(RexSubQuery subquery) {
+    return !RelOptUtil.getVariablesUsed(subquery.rel).isEmpty();
+  }
+
+  /** Once Calcite has removed one subquery of an ON, it loses the outer row of the others. */
+  private static void checkJoin(Join join) {
+    List<RexSubQuery> all = subqueriesOf(join.getCondition());
+    if (all.size() > 1 && all.stream().anyMatch(Subqueries::isCorrelated)) {
+      throw TableException.invalid(
+          "a correlated subquery in ON must be the only one there, and not = ALL or <> ANY");
+    }
+  }
+
+  private static void check(RexSubQuery subquery, boolean isCondition) {
+    // Calcite moves the left side into the condition of a join, where it loses its outer row.
+    if (subquery.getKind() == SqlKind.IN
+        && subquery.getOperands().stream()
+            .flatMap(left -> subqueriesOf(left).stream())
+            .anyMatch(Subqueries::isCorrelated)) {
+      throw TableException.invalid(
+          "a correlated subquery can't be left of IN, = ANY or <> ALL: use EXISTS");
+    }
+    if (subquery.getOperands().size() < 2) {
+      return;
+    }
+    if (subquery.getKind() == SqlKind.SOME) {
+      throw TableException.invalid("ANY and ALL compare one column: use EXISTS");
+    }
+    if (subquery.getType().isNullable() && !isCondition) {
+      throw TableException.invalid(
+          "IN with several nullable columns must be a plain condition in WHERE: use EXISTS");
+    }
+  }
+
+  /**
+   * Whether Calcite's decorrelation, whose plans have fewer joins than those of {@link
+   * Decorrelator}, is right for all subqueries of a plan.
+   */
+  static boolean areSimple(RelNode plan) {
+    if (plan instanceof Correlate join) {
+      return areSimple(join.getLeft()) && isSimple(join);
+    }
+    return !(plan instanceof Aggregate groups && !hasPlainKeys(groups))
+        && plan.getInputs().stream().allMatch(Subqueries::areSimple);
+  }
+
+  /** Whether a subquery filters rows by the outer row, and then groups them at most once. */
+  private static boolean isSimple(Correlate join) {
+    RelNode rows = join.getRight();
+    while (rows instanceof Project project && isPlain(project)) {
+      rows = project.getInput();
+    }
+    if (rows instanceof Aggregate groups
+        && groups.getGroupSets().size() == 1
+        && (groups.getGroupCount() > 0 || join.getJoinType() == JoinRelType.LEFT)) {
+      rows = groups.getInput();
+    }
+    CorrelationId row = join.getCorrelationId();
+    if (!refersTo(row, rows)) {
+      return false;
+    }
+    while (rows instanceof Filter || (rows instanceof Project project && isPlain(project))) {
+      rows = rows.getInput(0);
+    }
+    return !(rows instanceof Correlate) && !refersTo(row, rows) && areSimple(rows);
+  }
+
+  /**
+   * Calcite drops constant keys anywhere in the plan, which makes a row of an empty input. Nor do
+   * we trust it with the order or the constants of a call.
+   */
+  private static boolean hasPlainKeys(Aggregate groups) {
+    return groups.getGroupSets().size() == 1
+        && groups.getAggCallList().stream()
+            .allMatch(
+                call -> call.getArgList().size() < 2 && call.getCollation().getKeys().isEmpty())
+        && (groups.getGroupCount() == 0
+            || groups.getGroupSet().intersects(variables(groups.getInput())));
+  }
+
+  /** The columns that are not computed from constants alone. */
+  private static ImmutableBitSet variables(RelNode node) {
+    if (node instanceof Project project) {
+      ImmutableBitSet inputs = variables(project.getInput());
+      return ImmutableBitSet.of(
+          IntStream.range(0, project.getProjects().size())
+              .filter(
+                  i -> RelOptUtil.InputFinder.bits(project.getProjects().get(i)).intersects(inputs))
+              .toArray());
+    }
+    return node instanceof Filter filter
+        ? variables(filter.getInput())
+        : ImmutableBitSet.range(node.getRowType().getFieldCount());
+  }
+
+  private static boolean isPlain(Project project) {
+    return !project.containsOver()
+        && project.getProjects().stream().noneMatch(RexUtil::containsCorrelation);
+  }
+
+  /** Whether an operator or its inputs refer to a row of an outer query. */
+  static boolean refersTo(CorrelationId row, RelNode node) {
+    RelOptUtil.VariableUsedVisitor used = new RelOptUtil.VariableUsedVisitor(null);
+    RelNode unused = node.accept(used);
+    return used.variables.contains(row)
+        || node.getInputs().stream().anyMatch(input -> refersTo(row, input));
+  }
+}

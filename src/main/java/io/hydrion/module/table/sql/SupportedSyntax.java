@@ -1,0 +1,121 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import java.math.BigDecimal;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDataTypeSpec;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNumericLiteral;
+import org.apache.calcite.sql.SqlOrderBy;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlWindow;
+import org.apache.calcite.sql.SqlWith;
+import org.apache.calcite.sql.SqlWithItem;
+
+/**
+ * The part of Calcite's grammar that we implement. Calcite expands or drops much of the rest before
+ * we see a plan, so it is refused in the syntax tree (decision 194).
+ */
+final class SupportedSyntax {
+  /** Most functions have no kind of their own yet; {@link Scalars} refuses the unknown ones. */
+  private static final Set<SqlKind> KINDS =
+      Pattern.compile("\\s+")
+          .splitAsStream(
+              """
+              SELECT ORDER_BY WITH WITH_ITEM UNION EXCEPT INTERSECT VALUES ROW EXPLICIT_TABLE
+              JOIN LATERAL UNPIVOT AS DESCENDING NULLS_FIRST NULLS_LAST
+              ROLLUP CUBE GROUPING_SETS GROUP_BY_DISTINCT FILTER WITHIN_GROUP
+              WINDOW OVER PRECEDING FOLLOWING IGNORE_NULLS RESPECT_NULLS
+              AND OR NOT IN NOT_IN SOME ALL EXISTS BETWEEN LIKE CASE CAST
+              EQUALS NOT_EQUALS LESS_THAN LESS_THAN_OR_EQUAL GREATER_THAN GREATER_THAN_OR_EQUAL
+              IS_NULL IS_NOT_NULL IS_TRUE IS_NOT_TRUE IS_FALSE IS_NOT_FALSE IS_UNKNOWN
+              IS_DISTINCT_FROM IS_NOT_DISTINCT_FROM PLUS MINUS TIMES PLUS_PREFIX MINUS_PREFIX
+              COALESCE EXTRACT FLOOR CEIL POSITION TRIM LITERAL_CHAIN OTHER_FUNCTION OTHER
+              """)
+          .map(SqlKind::valueOf)
+          .collect(Collectors.toUnmodifiableSet());
+
+  private static final Pattern ONE_ROW =
+      Pattern.compile("(?i)LAG|LEAD|NTILE|(FIRST|LAST|NTH)_VALUE");
+
+  private SupportedSyntax() {}
+
+  /**
+   * Checks a node, but not its parts, once it has been rewritten.
+   *
+   * @throws TableException if it is, or has an option, that we do not implement
+   */
+  static void check(SqlNode node) {
+    if (node instanceof SqlCall call) {
+      refuseIf(!call.isA(KINDS), call.getOperator().getName());
+    }
+    switch (node) {
+      case SqlSelect select -> {
+        refuseIf(select.hasByClause(), "SELECT ... BY");
+        if (select.getGroup() != null) {
+          select.getGroup().forEach(SupportedSyntax::checkPosition);
+        }
+      }
+      case SqlOrderBy sorted -> sorted.orderList.forEach(SupportedSyntax::checkPosition);
+      case SqlNumericLiteral number ->
+          refuseIf(
+              number.isInteger()
+                  && number.getValueAs(BigDecimal.class).toBigInteger().bitLength() >= Long.SIZE,
+              "an integer beyond 64 bits");
+      case SqlWith with -> checkNames(with);
+      case SqlWindow window -> refuseIf(!window.isAllowPartial(), "DISALLOW PARTIAL");
+      case SqlBasicCall call ->
+          refuseIf(
+              call.getFunctionQuantifier() != null
+                  && ONE_ROW.matcher(call.getOperator().getName()).matches(),
+              call.getOperator().getName() + "(DISTINCT ...)");
+      default -> {}
+    }
+  }
+
+  /** Checks the options of a CAST or TRY_CAST as it was written. */
+  static void checkCast(SqlCall cast) {
+    refuseIf(cast.operandCount() > 2, "CAST ... FORMAT");
+    if (cast.operand(1) instanceof SqlDataTypeSpec spec
+        && spec.getTypeNameSpec() instanceof SqlBasicTypeNameSpec type) {
+      refuseIf(type.getCharSetName() != null, "CHARACTER SET");
+      refuseIf(
+          type.getTypeName().getSimple().equals("TIMESTAMP")
+              && type.getPrecision() != RelDataType.PRECISION_NOT_SPECIFIED
+              && type.getPrecision() != Literals.FRACTION_DIGITS,
+          "TIMESTAMP(" + type.getPrecision() + ")");
+    }
+  }
+
+  /** Calcite takes 1.5 for the first column, and -1 for a constant. */
+  private static void checkPosition(SqlNode key) {
+    if (Names.withoutDirection(key) instanceof SqlNumericLiteral position
+        && !position.toValue().matches("\\d{1,9}")) {
+      throw TableException.invalid("%s is not the position of a column", position.toValue());
+    }
+  }
+
+  private static void checkNames(SqlWith with) {
+    Set<String> seen = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (SqlNode item : with.withList) {
+      String name = ((SqlWithItem) item).name.getSimple();
+      if (!seen.add(name)) {
+        throw TableException.invalid("WITH names '%s' twice", name);
+      }
+    }
+  }
+
+  private static void refuseIf(boolean isUsed, String feature) {
+    if (isUsed) {
+      throw Scalars.unsupported(feature);
+    }
+  }
+}

@@ -1,0 +1,145 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+
+/** Builds SQL's functions of times from those of the engine. A unit is a name such as MONTH. */
+final class TimeFunctions {
+  private TimeFunctions() {}
+
+  static TableException misplacedInterval() {
+    return TableException.invalid(
+        "an interval can only be added to a time, subtracted, or compared with another: for a"
+            + " number use DATE_DIFF or EXTRACT(EPOCH FROM a - b)");
+  }
+
+  /** The unit that a constant names. */
+  static String unit(Expression name) {
+    if (name instanceof Literal constant && constant.value() instanceof byte[] text) {
+      return unit(new String(text, StandardCharsets.UTF_8));
+    }
+    throw TableException.invalid("the unit must be a constant");
+  }
+
+  /** The unit of a word, which may be short or a plural. */
+  static String unit(String word) {
+    String name = word.toUpperCase(Locale.ROOT);
+    return switch (name) {
+      case "Y", "YR", "YRS" -> "YEAR";
+      case "MON", "MONS" -> "MONTH";
+      case "W" -> "WEEK";
+      case "D" -> "DAY";
+      case "H", "HR", "HRS" -> "HOUR";
+      case "M", "MIN", "MINS" -> "MINUTE";
+      case "S", "SEC", "SECS" -> "SECOND";
+      case "MS" -> "MILLISECOND";
+      case "US" -> "MICROSECOND";
+      default -> name.endsWith("S") ? name.substring(0, name.length() - 1) : name;
+    };
+  }
+
+  /** How many months a unit has; 0 for one of a fixed length. */
+  static int months(String unit) {
+    return switch (unit) {
+      case "YEAR" -> 12;
+      case "QUARTER" -> 3;
+      case "MONTH" -> 1;
+      default -> 0;
+    };
+  }
+
+  static long microseconds(String unit) {
+    return switch (unit) {
+      case "WEEK" -> 7 * Times.DAY_US;
+      case "DAY" -> Times.DAY_US;
+      case "HOUR" -> 3_600_000_000L;
+      case "MINUTE" -> 60_000_000;
+      case "SECOND" -> 1_000_000;
+      case "MILLISECOND" -> 1000;
+      case "MICROSECOND" -> 1;
+      default -> throw Scalars.unsupported(unit);
+    };
+  }
+
+  static Expression extract(String unit, Expression from) {
+    return switch (unit) {
+      case "YEAR", "QUARTER", "MONTH", "WEEK", "DAY", "HOUR", "MINUTE", "SECOND", "MICROSECOND" ->
+          Expressions.call(Function.valueOf(unit), from);
+      case "ISOYEAR" -> Expressions.call(Function.ISO_YEAR, from);
+      case "DOY" -> Expressions.call(Function.DAY_OF_YEAR, from);
+      case "ISODOW" -> Expressions.call(Function.DAY_OF_WEEK, from);
+      case "DOW" -> with(Function.MODULO, extract("ISODOW", from), 7);
+      case "MILLISECOND" -> with(Function.QUOTIENT, extract("MICROSECOND", from), 1000);
+      case "EPOCH" -> epochOfMinus(from, new Literal(Type.TIMESTAMP, 0L));
+      default -> throw Scalars.unsupported("EXTRACT(" + unit + ")");
+    };
+  }
+
+  /** The seconds between two times, or from 1970 to a date less some days. */
+  static Expression epochOfMinus(Expression left, Expression right) {
+    boolean isDays = left.type().equals(Type.DATE) && right.type().isInteger();
+    if (right.type().isNumber() && !isDays) {
+      throw TableException.invalid(
+          "only whole days can be subtracted from a DATE: use an INTERVAL");
+    }
+    return isDays
+        ? extract("EPOCH", Expressions.call(Function.SUBTRACT, left, right))
+        : with(Function.DIVIDE, difference("MICROSECOND", right, left), 1_000_000);
+  }
+
+  /** The TIMESTAMP at which the unit of a time began. */
+  static Expression truncate(String unit, Expression time) {
+    return Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit), time);
+  }
+
+  static Expression add(String unit, Expression count, Expression time) {
+    if (!count.type().isInteger()) {
+      throw TableException.invalid("a time can only be shifted by a whole number of units");
+    }
+    if (months(unit) > 0) {
+      return Expressions.call(
+          Function.ADD_MONTHS, time, with(Function.MULTIPLY, count, months(unit)));
+    }
+    long length = microseconds(unit);
+    return length >= Times.DAY_US
+        ? Expressions.call(
+            Function.ADD_DAYS, time, with(Function.MULTIPLY, count, length / Times.DAY_US))
+        : Expressions.call(Function.ADD_MICROSECONDS, time, with(Function.MULTIPLY, count, length));
+  }
+
+  /** How many whole units pass from one time to another. */
+  static Expression difference(String unit, Expression from, Expression to) {
+    if (months(unit) > 0) {
+      return with(
+          Function.QUOTIENT, Expressions.call(Function.WHOLE_MONTHS, from, to), months(unit));
+    }
+    Expression all =
+        Expressions.call(
+            Function.SUBTRACT,
+            Expressions.cast(to, Type.TIMESTAMP),
+            Expressions.cast(from, Type.TIMESTAMP));
+    return with(Function.QUOTIENT, all, microseconds(unit));
+  }
+
+  /** How many units begin from one time to another. As in DuckDB, weeks are seven such days. */
+  static Expression boundaries(String unit, Expression from, Expression to) {
+    String start = unit.equals("WEEK") ? "DAY" : unit;
+    return difference(unit, truncate(start, from), truncate(start, to));
+  }
+
+  static Expression lastDay(Expression time) {
+    Expression first = Expressions.cast(truncate("MONTH", time), Type.DATE);
+    return add("DAY", Expressions.literal(-1), add("MONTH", Expressions.literal(1), first));
+  }
+
+  private static Expression with(Function function, Expression value, long constant) {
+    return Expressions.call(function, value, Expressions.literal(constant));
+  }
+}

@@ -1,0 +1,309 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import java.io.Reader;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
+import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
+import org.apache.calcite.sql.parser.babel.Token;
+
+/**
+ * Respells what Calcite's grammar lacks, between its lexer and its parser. So the positions in its
+ * errors remain those of the statement.
+ */
+final class Tokens {
+  /** The grammar has other forms of these, and takes some arguments for units. */
+  private static final Pattern PLAIN_FUNCTION = Pattern.compile("(?i)DATE_?DIFF|DATE_PART");
+
+  /** Likely names that the grammar reserves for literals, or for features that we lack. */
+  private static final Pattern NAME =
+      Pattern.compile(
+          "(?i)DATE|TIME|TIMESTAMP|DATETIME|UUID|CALL|CURSOR|FINAL|GRANT|MEASURE|NEW|ORDINAL"
+              + "|PATTERN|RUNNING|SKIP|SNAPSHOT|STREAM|VARIANT|(MON|TUES|WEDNES|THURS|FRI|SATUR|SUN)DAY");
+
+  private static final Pattern CAST = Pattern.compile("(?i)(TRY_|SAFE_)?CAST");
+  private static final Pattern UNIT =
+      Pattern.compile("(?i)(YEAR|QUARTER|MONTH|WEEK|DAY|HOUR|MINUTE|SECOND)S?");
+  private static final Pattern BARE_NUMBER = Pattern.compile("'[-+\\d.\\s]+'");
+  private static final Pattern SMALL_UNIT = Pattern.compile("(?i)(MILLI|MICRO)SECONDS?");
+
+  private static final List<Integer> CAST_TO_INTERVAL =
+      List.of(
+          SqlBabelParserImpl.CAST,
+          SqlBabelParserImpl.LPAREN,
+          SqlBabelParserImpl.QUOTED_STRING,
+          SqlBabelParserImpl.AS,
+          SqlBabelParserImpl.INTERVAL,
+          SqlBabelParserImpl.RPAREN);
+
+  /** The grammar wants these words behind the bracket. */
+  private static final List<Integer> IGNORE_NULLS_INSIDE =
+      List.of(SqlBabelParserImpl.IGNORE, SqlBabelParserImpl.NULLS, SqlBabelParserImpl.RPAREN);
+
+  private Tokens() {}
+
+  /** A parser that has its tokens already. */
+  static SqlAbstractParserImpl parser(Reader text) {
+    SqlBabelParserImpl parser = (SqlBabelParserImpl) SqlBabelParserImpl.FACTORY.getParser(text);
+    parser.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
+    List<Token> all = new ArrayList<>();
+    do {
+      all.add(parser.token_source.getNextToken());
+    } while (all.getLast().kind != SqlBabelParserImpl.EOF);
+    if (all.size() == 1) {
+      throw TableException.invalid("there is no query");
+    }
+    for (int i = 0; i + 2 < all.size(); i++) {
+      respell(all.subList(i, all.size()));
+    }
+    respellWords(all);
+    checkComparisons(all);
+    addMissingTables(all);
+    Token last = parser.token;
+    for (Token token : all) {
+      last.next = token;
+      last = token;
+    }
+    return parser;
+  }
+
+  /** The grammar confuses some names and keywords. The type of a cast stays as it is. */
+  private static void respellWords(List<Token> tokens) {
+    BitSet isCast = new BitSet(); // for each depth of brackets
+    int depth = tokens.getFirst().kind == SqlBabelParserImpl.LPAREN ? 1 : 0;
+    for (int i = 1; i + 1 < tokens.size() && depth >= 0; i++) {
+      Token before = tokens.get(i - 1);
+      if (tokens.get(i).kind == SqlBabelParserImpl.LPAREN) {
+        isCast.set(++depth, CAST.matcher(before.image).matches());
+      } else if (tokens.get(i).kind == SqlBabelParserImpl.RPAREN) {
+        depth--;
+      } else if (before.kind != SqlBabelParserImpl.AS || !isCast.get(depth)) {
+        respellWord(before, tokens.subList(i, tokens.size()));
+      }
+    }
+  }
+
+  /** Looks at the first of two or more tokens. */
+  private static void respellWord(Token before, List<Token> tokens) {
+    Token word = tokens.get(0);
+    Token next = tokens.get(1);
+    if (NAME.matcher(word.image).matches()
+        && !isString(next)
+        && next.kind != SqlBabelParserImpl.ZONE
+        && next.kind != SqlBabelParserImpl.LPAREN) {
+      word.kind = SqlBabelParserImpl.IDENTIFIER;
+    }
+    if (word.image.regionMatches(true, 0, "U&", 0, 2)
+        && (word.image.contains("\\+") || next.kind == SqlBabelParserImpl.UESCAPE)) {
+      throw Scalars.unsupported(word.image); // Calcite reads four digits, also after a plus
+    }
+    if (word.image.startsWith("_")
+        && Character.isDigit(before.image.charAt(before.image.length() - 1))
+        && before.endLine == word.beginLine
+        && before.endColumn + 1 == word.beginColumn) {
+      throw TableException.invalid("a number can't contain _");
+    }
+    switch (word.image.toUpperCase(Locale.ROOT)) {
+      case "SEMI", "ANTI" -> {
+        if (next.kind == SqlBabelParserImpl.JOIN) {
+          throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
+        }
+      }
+      case "UNKNOWN" -> word.kind = SqlBabelParserImpl.IDENTIFIER;
+      case "IS" -> {
+        Token value = next.kind == SqlBabelParserImpl.NOT ? tokens.get(2) : next;
+        if (value.kind == SqlBabelParserImpl.UNKNOWN) {
+          tokens.set(tokens.indexOf(value), token(SqlBabelParserImpl.NULL, value));
+        }
+      }
+      case "ARRAY" -> {
+        if (before.kind == SqlBabelParserImpl.RBRACKET) {
+          throw Scalars.unsupported("ARRAY");
+        }
+      }
+      case "SECOND" -> {
+        if (next.kind == SqlBabelParserImpl.LPAREN
+            && (isString(before) || before.kind == SqlBabelParserImpl.TO)) {
+          throw Scalars.unsupported("an interval with a precision");
+        }
+      }
+      case "ISNULL", "NOTNULL" -> {
+        if (before.kind != SqlBabelParserImpl.AS
+            && before.kind != SqlBabelParserImpl.DOT
+            && next.kind != SqlBabelParserImpl.LPAREN) {
+          tokens.set(0, token(SqlBabelParserImpl.NULL, word));
+          if (word.image.equalsIgnoreCase("NOTNULL")) {
+            tokens.addFirst(token(SqlBabelParserImpl.NOT, word));
+          }
+          tokens.addFirst(token(SqlBabelParserImpl.IS, word));
+        }
+      }
+      default -> {}
+    }
+  }
+
+  /**
+   * Refuses {@code a IS DISTINCT FROM b < c} and {@code a < b = ANY (...)}, which the grammar
+   * groups in its own way. Only the tokens tell whether there were brackets.
+   */
+  private static void checkComparisons(List<Token> tokens) {
+    // For each depth of brackets and CASE.
+    BitSet isCompared = new BitSet();
+    BitSet awaitsAnd = new BitSet();
+    int depth = 0;
+    for (int i = 1; i < tokens.size(); i++) {
+      switch (tokens.get(i).image.toUpperCase(Locale.ROOT)) {
+        case "(", "CASE" -> isCompared.clear(++depth);
+        case ")", "END" -> depth = Math.max(0, depth - 1);
+        case "=", "<>", "!=", "<", "<=", ">", ">=", "<=>" -> {
+          if (isCompared.get(depth)) {
+            throw TableException.invalid(
+                "a chain of comparisons needs brackets, as in (a < b) = c");
+          }
+          isCompared.set(depth);
+        }
+        case "FROM" -> isCompared.set(depth, tokens.get(i - 1).kind == SqlBabelParserImpl.DISTINCT);
+        case "LIKE", "ILIKE" -> isCompared.set(depth);
+        case "BETWEEN" -> {
+          isCompared.set(depth);
+          awaitsAnd.set(depth);
+        }
+        case "AND" -> (awaitsAnd.get(depth) ? awaitsAnd : isCompared).clear(depth);
+        case ",", "OR", "IS", "WHEN", "THEN", "ELSE" -> isCompared.clear(depth);
+        case "SELECT", "ON", "WHERE", "BY", "HAVING", "QUALIFY" -> isCompared.clear(depth);
+        default -> {}
+      }
+    }
+  }
+
+  /** The grammar has no WHERE without FROM. Such a query gets a table of one row. */
+  private static void addMissingTables(List<Token> tokens) {
+    // For each depth of brackets, whether a SELECT there has had no FROM so far.
+    BitSet lacksTable = new BitSet();
+    int depth = 0;
+    for (int i = 0; i < tokens.size() && depth >= 0; i++) {
+      Token token = tokens.get(i);
+      switch (token.kind) {
+        case SqlBabelParserImpl.LPAREN -> lacksTable.clear(++depth);
+        case SqlBabelParserImpl.RPAREN -> depth--;
+        case SqlBabelParserImpl.SELECT -> lacksTable.set(depth);
+        case SqlBabelParserImpl.FROM -> {
+          if (i > 0 && tokens.get(i - 1).kind != SqlBabelParserImpl.DISTINCT) {
+            lacksTable.clear(depth);
+          }
+        }
+        case SqlBabelParserImpl.WHERE -> {
+          if (lacksTable.get(depth)) {
+            lacksTable.clear(depth);
+            tokens.addAll(
+                i,
+                tokens(
+                    token,
+                    SqlBabelParserImpl.FROM,
+                    SqlBabelParserImpl.LPAREN,
+                    SqlBabelParserImpl.VALUES,
+                    SqlBabelParserImpl.TRUE,
+                    SqlBabelParserImpl.RPAREN));
+          }
+        }
+        default -> {}
+      }
+    }
+  }
+
+  /** Looks at the start of three or more tokens. */
+  private static void respell(List<Token> tokens) {
+    if (isString(tokens.get(0))
+        && tokens.get(1).image.equals("::")
+        && tokens.get(2).kind == SqlBabelParserImpl.INTERVAL) {
+      tokens.remove(1);
+      tokens.addFirst(tokens.remove(1));
+    } else if (startsWith(tokens, CAST_TO_INTERVAL)) {
+      List<Token> cast = tokens.subList(0, CAST_TO_INTERVAL.size());
+      List<Token> interval = List.of(cast.get(4), cast.get(2));
+      cast.clear();
+      cast.addAll(interval);
+    } else if (startsWith(tokens, IGNORE_NULLS_INSIDE)) {
+      tokens.addFirst(tokens.remove(2));
+    }
+    Token first = tokens.get(0);
+    Token second = tokens.get(1);
+    Token third = tokens.get(2);
+    if (first.image.equals("::")) {
+      cast(tokens);
+    }
+    if (second.kind == SqlBabelParserImpl.LPAREN && PLAIN_FUNCTION.matcher(first.image).matches()) {
+      first.kind = SqlBabelParserImpl.IDENTIFIER;
+    }
+    if (first.kind != SqlBabelParserImpl.INTERVAL) {
+      return;
+    }
+    // An interval whose text has its units gets the unit that Calcite insists on.
+    if (SMALL_UNIT.matcher(third.image).matches()
+        && (isString(second) || second.kind == SqlBabelParserImpl.UNSIGNED_INTEGER_LITERAL)) {
+      second.kind = SqlBabelParserImpl.QUOTED_STRING;
+      second.image = "'" + second.image.replace("'", "") + " " + third.image + "'";
+      tokens.set(2, token(SqlBabelParserImpl.SECOND, third));
+    } else if (isString(second) && !UNIT.matcher(third.image).matches()) {
+      if (BARE_NUMBER.matcher(second.image).matches()) {
+        throw TableException.invalid("an interval needs a unit from YEAR to MICROSECOND");
+      }
+      tokens.add(2, token(SqlBabelParserImpl.SECOND, second));
+    }
+  }
+
+  private static boolean startsWith(List<Token> tokens, List<Integer> kinds) {
+    return tokens.stream().limit(kinds.size()).map(token -> token.kind).toList().equals(kinds);
+  }
+
+  private static boolean isString(Token token) {
+    return token.kind == SqlBabelParserImpl.QUOTED_STRING;
+  }
+
+  /**
+   * The grammar applies {@code ::} to everything before it, as in {@code (a + b)::INT}. So it
+   * becomes a subscript, {@code b[CAST(NULL AS INT)]}, which {@link Rewrites} makes a cast.
+   */
+  private static void cast(List<Token> tokens) {
+    int end = tokens.get(2).image.matches("(?i)PRECISION|VARYING") ? 3 : 2;
+    if (tokens.get(end).kind == SqlBabelParserImpl.LPAREN) {
+      // A length, or a precision and a scale.
+      end +=
+          end + 2 < tokens.size() && tokens.get(end + 2).kind == SqlBabelParserImpl.COMMA ? 5 : 3;
+    }
+    if (end < tokens.size()) {
+      Token sign = tokens.getFirst();
+      tokens.addAll(end, tokens(sign, SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET));
+      tokens.removeFirst();
+      tokens.addAll(
+          0,
+          tokens(
+              sign,
+              SqlBabelParserImpl.LBRACKET,
+              SqlBabelParserImpl.CAST,
+              SqlBabelParserImpl.LPAREN,
+              SqlBabelParserImpl.NULL,
+              SqlBabelParserImpl.AS));
+    }
+  }
+
+  private static List<Token> tokens(Token place, int... kinds) {
+    return Arrays.stream(kinds).mapToObj(kind -> token(kind, place)).toList();
+  }
+
+  private static Token token(int kind, Token place) {
+    Token token = new Token();
+    token.kind = kind;
+    token.image = SqlBabelParserImpl.tokenImage[kind].replace("\"", "");
+    token.beginLine = place.beginLine;
+    token.beginColumn = place.beginColumn;
+    token.endLine = place.endLine;
+    token.endColumn = place.endColumn;
+    return token;
+  }
+}

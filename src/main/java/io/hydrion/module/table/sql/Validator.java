@@ -1,0 +1,267 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.data.TableException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDynamicParam;
+import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlJoin;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlOrderBy;
+import org.apache.calcite.sql.SqlSelect;
+import org.apache.calcite.sql.SqlWindow;
+import org.apache.calcite.sql.SqlWithItem;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.DelegatingScope;
+import org.apache.calcite.sql.validate.IdentifierNamespace;
+import org.apache.calcite.sql.validate.ListScope;
+import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
+import org.apache.calcite.sql.validate.SqlValidatorImpl;
+import org.apache.calcite.sql.validate.SqlValidatorNamespace;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
+import org.jspecify.annotations.Nullable;
+
+/** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
+final class Validator extends SqlValidatorImpl {
+  /** The functions without brackets. Calcite has more, which would hide columns such as user. */
+  private static final Pattern CLOCK =
+      Pattern.compile("(?i)CURRENT_DATE|(CURRENT_|LOCAL)TIMESTAMP");
+
+  private final Runnable check;
+  private final Map<SqlValidatorNamespace, String> aliases = new HashMap<>();
+
+  Validator(SqlValidatorCatalogReader catalog, SqlTypes types, Config config, Runnable check) {
+    super(new Operators(), catalog, types, config);
+    this.check = check;
+  }
+
+  @Override
+  public RelDataType deriveType(SqlValidatorScope scope, SqlNode node) {
+    check.run();
+    if (node instanceof SqlCall call
+        && getValidatedNodeTypeIfKnown(node) == null
+        && Operators.isArithmetic(call)) {
+      inferParameters(scope, call);
+      if (call instanceof SqlBasicCall sum
+          && (call.getKind() == SqlKind.PLUS || call.getKind() == SqlKind.MINUS)) {
+        adaptToDates(scope, sum);
+      }
+    }
+    return super.deriveType(scope, node);
+  }
+
+  /** A parameter whose context gives it no type is a text, as in {@code '%' || ?}. */
+  @Override
+  protected void inferUnknownTypes(RelDataType type, SqlValidatorScope scope, SqlNode node) {
+    if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
+      inferParameters(scope, call); // before Calcite takes the days beside a date for a date
+    }
+    if (!(node instanceof SqlDynamicParam)) {
+      super.inferUnknownTypes(type, scope, node);
+    } else if (!isTyped(node)) {
+      super.inferUnknownTypes(
+          type.equals(unknownType) ? typeFactory.createSqlType(SqlTypeName.VARCHAR) : type,
+          scope,
+          node);
+    }
+  }
+
+  private boolean isTyped(SqlNode node) {
+    RelDataType type = getValidatedNodeTypeIfKnown(node);
+    return type != null && !type.equals(unknownType);
+  }
+
+  private void adaptToDates(SqlValidatorScope scope, SqlBasicCall sum) {
+    RelDataType left = deriveType(scope, sum.operand(0));
+    RelDataType right = deriveType(scope, sum.operand(1));
+    boolean isPlus = sum.getKind() == SqlKind.PLUS;
+    if ((SqlTypeUtil.isDate(left) && SqlTypeUtil.isIntType(right))
+        || (isPlus && SqlTypeUtil.isIntType(left) && SqlTypeUtil.isDate(right))) {
+      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.DATE));
+    } else if (!isPlus && SqlTypeUtil.isDate(left) && SqlTypeUtil.isDate(right)) {
+      sum.setOperator(Operators.ofDates(sum.getOperator(), SqlTypeName.BIGINT));
+    } else if (!isPlus && SqlTypeUtil.isDatetime(left) && SqlTypeUtil.isDatetime(right)) {
+      throw TimeFunctions.misplacedInterval();
+    }
+  }
+
+  private void inferParameters(SqlValidatorScope scope, SqlCall call) {
+    inferParameter(scope, call.operand(0), call.operand(1), call.getKind() == SqlKind.PLUS);
+    inferParameter(scope, call.operand(1), call.operand(0), true);
+  }
+
+  private void inferParameter(
+      SqlValidatorScope scope, SqlNode operand, SqlNode other, boolean mayBeDays) {
+    if (operand instanceof SqlDynamicParam && !isTyped(operand)) {
+      RelDataType type = deriveType(scope, other);
+      if (SqlTypeUtil.isNumeric(type)) {
+        inferUnknownTypes(type, scope, operand);
+      } else if (SqlTypeUtil.isDate(type)) {
+        inferUnknownTypes(
+            mayBeDays ? typeFactory.createSqlType(SqlTypeName.INTEGER) : type, scope, operand);
+      }
+    }
+  }
+
+  @Override
+  public @Nullable SqlCall makeNullaryCall(SqlIdentifier name) {
+    return CLOCK.matcher(name.names.getLast()).matches() ? super.makeNullaryCall(name) : null;
+  }
+
+  /** Calcite fails to replace the inner query of {@code (... ORDER BY a) LIMIT 1} in place. */
+  @Override
+  protected SqlNode performUnconditionalRewrites(@Nullable SqlNode node, boolean underFrom) {
+    if (node instanceof SqlOrderBy outer && outer.query instanceof SqlOrderBy inner) {
+      check.run();
+      if (inner.fetch != null
+          && outer.offset != null
+          && outer.fetch == null
+          && outer.orderList.isEmpty()) {
+        // DuckDB and PostgreSQL skip these rows first, in spite of the brackets.
+        throw Scalars.unsupported("(... LIMIT n) OFFSET m");
+      }
+      SqlNode query = performUnconditionalRewrites(inner, false);
+      node =
+          new SqlOrderBy(
+              outer.getParserPosition(), query, outer.orderList, outer.offset, outer.fetch);
+    }
+    return super.performUnconditionalRewrites(node, underFrom);
+  }
+
+  private Names names(SqlSelect select) {
+    return new Names(this, Objects.requireNonNull(getRawSelectScope(select)));
+  }
+
+  @Override
+  protected void validateSelect(SqlSelect select, RelDataType target) {
+    super.validateSelect(select, target);
+    select.getOperandList().forEach(names(select)::checkAggregates);
+  }
+
+  /** The first clause after FROM; Calcite calls this also for a query without WHERE. */
+  @Override
+  protected void validateWhereClause(SqlSelect select) {
+    names(select).qualifyCommonColumns();
+    super.validateWhereClause(select);
+  }
+
+  /** Spells a reference to a WITH query like its name: here alone, Calcite minds the case. */
+  @Override
+  protected void registerNamespace(
+      @Nullable SqlValidatorScope scope,
+      @Nullable String alias,
+      SqlValidatorNamespace namespace,
+      boolean forceNullable) {
+    if (namespace instanceof IdentifierNamespace table && table.getId().isSimple()) {
+      for (var at = scope; at instanceof DelegatingScope inner; at = inner.getParent()) {
+        if (inner instanceof ListScope
+            && inner.getNode() instanceof SqlWithItem query
+            && query.name.getSimple().equalsIgnoreCase(table.getId().getSimple())) {
+          table.getId().setNames(query.name.names, null);
+          break;
+        }
+      }
+    }
+    if (alias != null) {
+      aliases.put(namespace, alias);
+    }
+    super.registerNamespace(scope, alias, namespace, forceNullable);
+  }
+
+  /** The name of a table in FROM, which Calcite may have made up. */
+  String alias(SqlValidatorNamespace table) {
+    return Objects.requireNonNull(aliases.get(table));
+  }
+
+  @Override
+  protected void validateOrderList(SqlSelect select) {
+    SqlNodeList keys = select.getOrderList();
+    if (keys != null) {
+      select.setOrderBy(
+          new SqlNodeList(
+              keys.stream().map(names(select)::sortKey).toList(), keys.getParserPosition()));
+    }
+    super.validateOrderList(select);
+  }
+
+  @Override
+  protected void validateHavingClause(SqlSelect select) {
+    if (select.getHaving() != null) {
+      SqlNodeList groups = Objects.requireNonNullElse(select.getGroup(), SqlNodeList.EMPTY);
+      select.setHaving(names(select).having(select.getHaving(), groups));
+    }
+    super.validateHavingClause(select);
+  }
+
+  @Override
+  protected void validateQualifyClause(SqlSelect select) {
+    if (select.getQualify() != null) {
+      select.setQualify(names(select).qualify(select.getQualify()));
+    }
+    super.validateQualifyClause(select);
+  }
+
+  @Override
+  protected void validateJoin(SqlJoin join, SqlValidatorScope scope) {
+    super.validateJoin(join, scope);
+    for (String column : commonColumns(join)) {
+      boolean padsLeft = join.getJoinType().generatesNullsOnLeft();
+      checkCommonColumn(column, join.getLeft(), padsLeft);
+      checkCommonColumn(column, join.getRight(), padsLeft);
+    }
+  }
+
+  List<String> commonColumns(SqlJoin join) {
+    check.run();
+    return Objects.requireNonNullElse(usingNames(join), List.of());
+  }
+
+  /** Calcite takes a column that three tables share from the first, which may have no row. */
+  private void checkCommonColumn(String column, SqlNode side, boolean padsLeft) {
+    check.run();
+    if (side instanceof SqlJoin join) {
+      if ((padsLeft || join.getJoinType().generatesNullsOnLeft())
+          && commonColumns(join).stream().anyMatch(column::equalsIgnoreCase)) {
+        throw TableException.invalid(
+            "a RIGHT or FULL join can't share its common column '%s' with another join: use ON",
+            column);
+      }
+      checkCommonColumn(column, join.getLeft(), padsLeft);
+      checkCommonColumn(column, join.getRight(), padsLeft);
+    }
+  }
+
+  /** Calcite follows only one reference to another window, and forgets the frame then. */
+  @Override
+  public SqlWindow resolveWindow(SqlNode node, SqlValidatorScope scope) {
+    SqlWindow own =
+        node instanceof SqlIdentifier name ? getWindowByName(name, scope) : (SqlWindow) node;
+    SqlWindow whole = own;
+    List<SqlWindow> seen = new ArrayList<>();
+    for (SqlIdentifier name = own.getRefName(); name != null; name = seen.getLast().getRefName()) {
+      check.run();
+      SqlWindow base = getWindowByName(name, scope);
+      if (seen.contains(base)) {
+        throw TableException.invalid("the window '%s' refers to itself", name);
+      }
+      if (!SqlWindow.isExcludeNoOthers(own.getExclude())) {
+        throw Scalars.unsupported("EXCLUDE");
+      }
+      seen.add(base);
+      whole = whole.overlay(base, this);
+      whole.setLowerBound(own.getLowerBound());
+      whole.setUpperBound(own.getUpperBound());
+    }
+    return whole;
+  }
+}

@@ -1,0 +1,80 @@
+package io.hydrion.module.table.typed;
+
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.temporal.ChronoUnit;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+
+/** A column's type, and how its Java values are written in commands and read from replies. */
+public final class ColumnType<V> {
+  public static final ColumnType<Boolean> BOOL = of(Type.BOOL, Boolean::valueOf, n -> n % 2 == 0);
+  public static final ColumnType<Integer> I32 = of(Type.I32, Integer::valueOf, n -> n);
+  public static final ColumnType<Long> I64 = of(Type.I64, Long::valueOf, n -> (long) n);
+  public static final ColumnType<Float> F32 = of(Type.F32, Float::valueOf, n -> (float) n);
+  public static final ColumnType<Double> F64 = of(Type.F64, Double::valueOf, n -> (double) n);
+  public static final ColumnType<String> TEXT = of(Type.TEXT, text -> text, Integer::toString);
+  public static final ColumnType<LocalDate> DATE =
+      of(Type.DATE, LocalDate::parse, LocalDate::ofEpochDay);
+  public static final ColumnType<Instant> TIMESTAMP =
+      new ColumnType<>(
+          Type.TIMESTAMP,
+          time -> Bytes.utf8(time.truncatedTo(ChronoUnit.MICROS).toString()),
+          bytes -> Instant.parse(text(bytes).replace(' ', 'T') + "Z"),
+          Instant::ofEpochSecond);
+  public static final ColumnType<byte[]> BYTES =
+      new ColumnType<>(Type.BYTES, bytes -> bytes, bytes -> bytes, n -> new byte[] {(byte) n});
+
+  final Type stored;
+  final Function<V, byte[]> encoder;
+  final Function<byte[], V> decoder;
+
+  /** Makes values for testing migrations. */
+  final IntFunction<V> samples;
+
+  private ColumnType(
+      Type stored,
+      Function<V, byte[]> encoder,
+      Function<byte[], V> decoder,
+      IntFunction<V> samples) {
+    this.stored = stored;
+    this.encoder = encoder;
+    this.decoder = decoder;
+    this.samples = samples;
+  }
+
+  public static ColumnType<BigDecimal> decimal(int precision, int scale) {
+    return new ColumnType<>(
+        Type.decimal(precision, scale),
+        number -> Bytes.utf8(number.toPlainString()),
+        bytes -> new BigDecimal(text(bytes)),
+        n -> BigDecimal.valueOf(n % 10, scale));
+  }
+
+  private static <V> ColumnType<V> of(
+      Type type, Function<String, V> parser, IntFunction<V> samples) {
+    return new ColumnType<>(
+        type, value -> Bytes.utf8(value.toString()), bytes -> parser.apply(text(bytes)), samples);
+  }
+
+  /** A value as a constant of an expression. */
+  String literal(V value) {
+    byte[] bytes = encoder.apply(value);
+    if (!Utf8.isValid(bytes, 0, bytes.length)) {
+      throw new IllegalArgumentException("bytes in an expression must be UTF-8");
+    }
+    // A cast would round a decimal to the scale of the column.
+    return stored.kind() == Type.Kind.DECIMAL
+        ? text(bytes)
+        : "CAST('" + text(bytes).replace("'", "''") + "' AS " + stored + ")";
+  }
+
+  private static String text(byte[] bytes) {
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+}

@@ -1,0 +1,514 @@
+package io.hydrion.protocol.spec;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The metadata of a command: everything except the code that runs it. COMMAND and its subcommands,
+ * ACL categories, key extraction and the checks before a command runs are derived from this.
+ */
+public final class CommandSpec {
+  private final String name;
+  private final String fullName;
+  private final int arity;
+  private final String group;
+  private final String since;
+  private final int flags;
+  private final String syntax;
+  private final List<KeySpec> keySpecs;
+  private final @Nullable KeyFinder keyFinder;
+  private final @Nullable FlagFinder flagFinder;
+  private final List<String> categories;
+  private final List<String> tips;
+  private final List<String> notes;
+  private final List<Change> history;
+  private final boolean syscmd;
+  private final String complexity;
+  private final String summary;
+  private final String event;
+  private final int element;
+  private final @Nullable String deprecatedSince;
+  private final @Nullable String replacedBy;
+  private final @Nullable CommandSpec parent;
+  private final Map<String, CommandSpec> subcommands = new LinkedHashMap<>();
+  private final int firstKey;
+  private final int lastKey;
+  private final int keyStep;
+  private final boolean oneKey;
+  private int id = -1;
+
+  /** A version in which a command's behaviour changed, and how. */
+  public record Change(String version, String what) {}
+
+  private CommandSpec(Builder<?> b) {
+    name = b.name.toLowerCase(Locale.ROOT);
+    parent = b.parent;
+    fullName = parent == null ? name : parent.name + "|" + name;
+    arity = b.arity;
+    group = b.group;
+    since = b.since;
+    syntax = b.syntax;
+    keySpecs = List.copyOf(b.keySpecs);
+    keyFinder = b.keyFinder;
+    flagFinder = b.flagFinder;
+    syscmd = b.syscmd;
+    flags = b.flags | (movable(keySpecs) ? CommandFlags.MOVABLEKEYS : 0);
+    tips = List.copyOf(b.tips);
+    notes = List.copyOf(b.notes);
+    history = List.copyOf(b.history);
+    complexity = b.complexity;
+    summary = b.summary;
+    event = b.event;
+    element = b.element;
+    deprecatedSince = b.deprecatedSince;
+    replacedBy = b.replacedBy;
+    categories = categories(b.categories, flags);
+    int first = 0;
+    int last = 0;
+    int step = 0;
+    for (KeySpec spec : keySpecs) {
+      if (spec.isPlainRange()) {
+        int end = spec.last() >= 0 ? spec.beginIndex() + spec.last() : spec.last();
+        if (first == 0) {
+          first = spec.beginIndex();
+          last = end;
+          step = spec.step();
+        } else if (last == spec.beginIndex() - 1 && last > 0) {
+          last = end;
+        }
+      }
+    }
+    firstKey = first;
+    lastKey = last;
+    keyStep = step;
+    oneKey =
+        first == 1
+            && last == 1
+            && keySpecs.size() == 1
+            && keySpecs.get(0).isKey()
+            && (flags & CommandFlags.UNDECLARED_KEYS) == 0;
+    validate();
+  }
+
+  private static boolean movable(List<KeySpec> specs) {
+    return specs.stream().anyMatch(spec -> !spec.isPlainRange());
+  }
+
+  private static List<String> categories(List<String> own, int flags) {
+    List<String> all = new ArrayList<>(own);
+    if ((flags & CommandFlags.WRITE) != 0) {
+      all.add("write");
+    }
+    boolean scripting = all.contains("scripting");
+    if ((flags & CommandFlags.READONLY) != 0 && !scripting) {
+      all.add("read");
+    }
+    if ((flags & CommandFlags.ADMIN) != 0) {
+      all.add("admin");
+      all.add("dangerous");
+    }
+    if ((flags & CommandFlags.PUBSUB) != 0) {
+      all.add("pubsub");
+    }
+    if ((flags & CommandFlags.BLOCKING) != 0) {
+      all.add("blocking");
+    }
+    all.add((flags & CommandFlags.FAST) != 0 ? "fast" : "slow");
+    List<String> order = new ArrayList<>();
+    for (String category : CATEGORIES) {
+      if (all.contains(category)) {
+        order.add(category);
+      }
+    }
+    return Collections.unmodifiableList(order);
+  }
+
+  /** All ACL categories, in the order in which COMMAND INFO shows them. */
+  public static final List<String> CATEGORIES =
+      List.of(
+          "keyspace",
+          "read",
+          "write",
+          "set",
+          "sortedset",
+          "list",
+          "hash",
+          "string",
+          "bitmap",
+          "hyperloglog",
+          "geo",
+          "stream",
+          "array",
+          "pubsub",
+          "admin",
+          "fast",
+          "slow",
+          "blocking",
+          "dangerous",
+          "connection",
+          "transaction",
+          "scripting",
+          "json",
+          "bloom",
+          "cuckoo",
+          "cms",
+          "topk",
+          "tdigest");
+
+  private void validate() {
+    check(arity != 0, "arity 0");
+    check(!summary.isEmpty(), "no summary");
+    check(
+        (flags & (CommandFlags.WRITE | CommandFlags.READONLY))
+            != (CommandFlags.WRITE | CommandFlags.READONLY),
+        "both");
+    check(
+        (flags & CommandFlags.DENYOOM) == 0 || (flags & CommandFlags.WRITE) != 0,
+        "denyoom without write");
+  }
+
+  private void check(boolean holds, String what) {
+    if (!holds) {
+      throw new IllegalStateException("bad row of command " + fullName + ": " + what);
+    }
+  }
+
+  /** The name in lower case, without its container's name. */
+  public String name() {
+    return name;
+  }
+
+  /** The name in lower case; a subcommand's is {@code container|name}. */
+  public String fullName() {
+    return fullName;
+  }
+
+  /** The number of arguments, including the name; negative: the minimum number. */
+  public int arity() {
+    return arity;
+  }
+
+  public boolean accepts(int argc) {
+    return arity > 0 ? argc == arity : argc >= -arity;
+  }
+
+  public String group() {
+    return group;
+  }
+
+  public String since() {
+    return since;
+  }
+
+  /** The bits of {@link CommandFlags}. */
+  public int flags() {
+    return flags;
+  }
+
+  /** The flags of a call. */
+  public int flags(Arguments arguments) {
+    return flagFinder == null ? flags : flagFinder.flags(arguments);
+  }
+
+  public boolean has(int flag) {
+    return (flags & flag) != 0;
+  }
+
+  /** The syntax after the name, in the language of {@link SyntaxParser}. */
+  public String syntax() {
+    return syntax;
+  }
+
+  public List<KeySpec> keySpecs() {
+    return keySpecs;
+  }
+
+  /**
+   * Reports the keys of a call, in the order of the specs, without arguments that are only routed
+   * like keys.
+   *
+   * @return false when the arguments are wrong and their keys are not known
+   */
+  public boolean keys(Arguments arguments, KeyFinder.Keys to) {
+    if (keyFinder != null) {
+      return keyFinder.find(arguments, to);
+    }
+    boolean fits = true;
+    for (KeySpec spec : keySpecs) {
+      fits &= !spec.isKey() || spec.positions(arguments, i -> to.key(i, spec.flags()));
+    }
+    return fits;
+  }
+
+  /** As {@link #keys}, with the arguments that are only routed like keys: shard channels. */
+  public boolean route(Arguments arguments, KeyFinder.Keys to) {
+    boolean fits = keys(arguments, to);
+    for (KeySpec spec : keySpecs) {
+      fits &= spec.isKey() || spec.positions(arguments, i -> to.key(i, spec.flags()));
+    }
+    return fits;
+  }
+
+  /** The ACL categories, without the leading at sign. */
+  public List<String> categories() {
+    return categories;
+  }
+
+  public List<String> tips() {
+    return tips;
+  }
+
+  /** The notes on the key specs, if any. */
+  public List<String> notes() {
+    return notes;
+  }
+
+  public List<Change> history() {
+    return history;
+  }
+
+  public String complexity() {
+    return complexity;
+  }
+
+  public String summary() {
+    return summary;
+  }
+
+  /** The keyspace event for changes that this command makes to a value. */
+  public String event() {
+    return event;
+  }
+
+  /**
+   * The position of the argument by which the command looks up an element of its key's value; 0:
+   * none. The lookups of a pipeline are prefetched together.
+   */
+  public int element() {
+    return element;
+  }
+
+  /** Whether the command is meant for servers and tools, not for people. */
+  public boolean isSystem() {
+    return syscmd;
+  }
+
+  public @Nullable String deprecatedSince() {
+    return deprecatedSince;
+  }
+
+  public @Nullable String replacedBy() {
+    return replacedBy;
+  }
+
+  public @Nullable CommandSpec parent() {
+    return parent;
+  }
+
+  /** The subcommands by lower-case name, in the order of the table. */
+  public Map<String, CommandSpec> subcommands() {
+    return Collections.unmodifiableMap(subcommands);
+  }
+
+  /** The position of the first key; 0 when there is none at a fixed position. */
+  public int firstKey() {
+    return firstKey;
+  }
+
+  /** The position of the last key; negative: from the end of the arguments. */
+  public int lastKey() {
+    return lastKey;
+  }
+
+  public int keyStep() {
+    return keyStep;
+  }
+
+  /** Whether it is EVAL, FCALL or one of their variants. */
+  public boolean runsScript() {
+    return has(CommandFlags.UNDECLARED_KEYS) && has(CommandFlags.NO_MANDATORY_KEYS);
+  }
+
+  /** Whether the first argument is the only key that the command can touch. */
+  public boolean hasOneKey() {
+    return oneKey;
+  }
+
+  /** Whether the command names no keys but may scan some. */
+  public boolean mayWalk() {
+    return keySpecs.isEmpty()
+        && (has(CommandFlags.READONLY | CommandFlags.WRITE) || !has(CommandFlags.FAST))
+        && !has(CommandFlags.PUBSUB);
+  }
+
+  /** Whether the command takes constant time, apart from copying its arguments. */
+  public boolean isBrief() {
+    return (flags & (CommandFlags.FAST | CommandFlags.BRIEF)) != 0;
+  }
+
+  /** Non-zero when the command needs further checks besides those for every command. */
+  public int restrictions() {
+    return (flags & (CommandFlags.PROTECTED | CommandFlags.NO_AUTH))
+        | (subcommands.isEmpty() ? 0 : 1);
+  }
+
+  /** A small number that identifies the command in tables of statistics. */
+  public int id() {
+    return id;
+  }
+
+  void setId(int value) {
+    id = value;
+  }
+
+  /** Builds a row. */
+  public abstract static class Builder<B extends Builder<B>> {
+    private final @Nullable CommandSpec parent;
+    private final String name;
+    private final int arity;
+    private final String group;
+    private final String since;
+    private final int flags;
+    private final String syntax;
+    private final List<KeySpec> keySpecs = new ArrayList<>();
+    private List<String> categories;
+    private final List<String> tips = new ArrayList<>();
+    private final List<String> notes = new ArrayList<>();
+    private final List<Change> history = new ArrayList<>();
+    private @Nullable KeyFinder keyFinder;
+    private @Nullable FlagFinder flagFinder;
+    private boolean syscmd;
+    private String complexity = "";
+    private String summary = "";
+    private String event;
+    private int element;
+    private @Nullable String deprecatedSince;
+    private @Nullable String replacedBy;
+
+    /**
+     * @param parent the container of a subcommand
+     */
+    protected Builder(
+        @Nullable CommandSpec parent,
+        String name,
+        int arity,
+        String group,
+        String since,
+        int flags,
+        String syntax) {
+      this.parent = parent;
+      this.name = name;
+      this.arity = arity;
+      this.group = group;
+      this.since = since;
+      this.flags = flags;
+      this.syntax = syntax;
+      event = name.toLowerCase(Locale.ROOT);
+      categories =
+          List.of(
+              switch (group) {
+                case "generic" -> "keyspace";
+                case "sorted-set" -> "sortedset";
+                case "transactions" -> "transaction";
+                case "pubsub" -> ""; // follows from the flag
+                default -> group;
+              });
+    }
+
+    /** Keys from one position to another; a negative last position counts from the end. */
+    public B keys(int first, int last, int step, String keyFlags) {
+      return keys(KeySpec.range(first, last, step, keyFlags));
+    }
+
+    public B keys(KeySpec spec) {
+      keySpecs.add(spec);
+      notes.add("");
+      return self();
+    }
+
+    /** Sets how to find the keys of a call when the key specs do not cover them all. */
+    public B keysBy(KeyFinder finder) {
+      keyFinder = finder;
+      return self();
+    }
+
+    /** Sets how to find the flags of a call when they depend on its arguments. */
+    public B flagsBy(FlagFinder finder) {
+      flagFinder = finder;
+      return self();
+    }
+
+    /** A note on the preceding key spec. */
+    public B note(String text) {
+      notes.set(notes.size() - 1, text);
+      return self();
+    }
+
+    /** ACL categories not implied by the flags, if other than the one of the command's group. */
+    public B acl(String... names) {
+      categories = List.of(names);
+      return self();
+    }
+
+    public B tips(String... texts) {
+      tips.addAll(List.of(texts));
+      return self();
+    }
+
+    public B complexity(String text) {
+      complexity = text;
+      return self();
+    }
+
+    public B summary(String text) {
+      summary = text;
+      return self();
+    }
+
+    public B history(String version, String what) {
+      history.add(new Change(version, what));
+      return self();
+    }
+
+    public B deprecated(String version, String replacement) {
+      deprecatedSince = version;
+      replacedBy = replacement;
+      return self();
+    }
+
+    /** Marks a command that is meant for servers and tools, not for people. */
+    public B syscmd() {
+      syscmd = true;
+      return self();
+    }
+
+    /** The keyspace event for changes to a value, if it is not the command's name. */
+    public B event(String keyspaceEvent) {
+      event = keyspaceEvent;
+      return self();
+    }
+
+    /** The position of the argument by which the command looks up an element of its key's value. */
+    public B element(int argument) {
+      element = argument;
+      return self();
+    }
+
+    /** The builder itself. */
+    protected abstract B self();
+
+    /** Creates the command, and adds it to its container. */
+    protected CommandSpec build() {
+      CommandSpec command = new CommandSpec(this);
+      if (parent != null && parent.subcommands.put(command.name, command) != null) {
+        throw new IllegalStateException("two rows for " + command.fullName);
+      }
+      return command;
+    }
+  }
+}

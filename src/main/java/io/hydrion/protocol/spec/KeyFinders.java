@@ -1,0 +1,155 @@
+package io.hydrion.protocol.spec;
+
+import io.hydrion.util.Bytes;
+import java.util.List;
+
+/** Key finders for rows whose key specs do not say all. */
+public final class KeyFinders {
+  private static final List<String> SQL_CHANGES =
+      List.of("insert", "update", "delete", "create", "drop");
+
+  private KeyFinders() {}
+
+  /**
+   * The key that SORT reads, and the one after its last STORE; not the keys derived from BY and
+   * GET.
+   */
+  public static boolean sort(Arguments arguments, KeyFinder.Keys to) {
+    int stored = -1;
+    for (int i = 2; i < arguments.argc(); i++) {
+      if (arguments.is(i, "limit")) {
+        i += 2;
+      } else if (arguments.is(i, "get") || arguments.is(i, "by")) {
+        i++;
+      } else if (arguments.is(i, "store") && i + 1 < arguments.argc()) {
+        stored = i + 1;
+      }
+    }
+    to.key(1, "RO ACCESS");
+    if (stored > 0) {
+      to.key(stored, "OW UPDATE");
+    }
+    return true;
+  }
+
+  /** The key of SET, which reads it only with GET or a condition on the old value. */
+  public static boolean set(Arguments arguments, KeyFinder.Keys to) {
+    boolean reads = false;
+    for (int i = 3; i < arguments.argc(); i++) {
+      reads |=
+          arguments.is(i, "get")
+              || arguments.is(i, "ifeq")
+              || arguments.is(i, "ifne")
+              || arguments.is(i, "ifdeq")
+              || arguments.is(i, "ifdne");
+    }
+    to.key(1, reads ? "RW ACCESS UPDATE" : "OW UPDATE");
+    return true;
+  }
+
+  /** The key of BITFIELD, which writes it unless all operations are GET. */
+  public static boolean bitfield(Arguments arguments, KeyFinder.Keys to) {
+    int i = 2;
+    while (i + 1 < arguments.argc()
+        && (arguments.is(i, "overflow") || (arguments.is(i, "get") && i + 2 < arguments.argc()))) {
+      i += arguments.is(i, "get") ? 3 : 2;
+    }
+    to.key(1, i < arguments.argc() ? "RW ACCESS UPDATE" : "RO ACCESS");
+    return true;
+  }
+
+  /** The keys that TABLE.QUERY reads, and the one behind an INTO that follows them. */
+  public static boolean into(Arguments arguments, KeyFinder.Keys to) {
+    int into = intoAt(arguments);
+    for (int i = 2; i < into; i++) {
+      to.key(i, "RO ACCESS");
+    }
+    if (into > 0 && into + 1 < arguments.argc() && arguments.is(into, "into")) {
+      to.key(into + 1, "OW UPDATE");
+    }
+    return into > 0;
+  }
+
+  /** As {@link #into}, for TABLE.SQL, whose statement may change the first key. */
+  public static boolean sql(Arguments arguments, KeyFinder.Keys to) {
+    boolean changes = !sqlChange(arguments).isEmpty();
+    return into(arguments, (i, flags) -> to.key(i, changes && i == 2 ? "RW ACCESS UPDATE" : flags));
+  }
+
+  /** The first word of the statement of a TABLE.SQL if that changes a table; otherwise empty. */
+  public static String sqlChange(Arguments arguments) {
+    int statement = intoAt(arguments);
+    if (statement == 0 || statement == arguments.argc()) {
+      return "";
+    }
+    byte[] a = arguments.bytes(statement);
+    int at = arguments.offset(statement);
+    int end = at + arguments.length(statement);
+    for (int next; (next = afterBlank(a, at, end)) > at; ) {
+      at = next;
+    }
+    for (String word : SQL_CHANGES) {
+      if (Bytes.equalIgnoreCase(a, at, Math.min(word.length(), end - at), word)) {
+        return word;
+      }
+    }
+    return "";
+  }
+
+  /** The position after a blank or a comment of SQL; the same if there is none. */
+  private static int afterBlank(byte[] a, int from, int end) {
+    int at = from + 2;
+    if (at > end) {
+      return from;
+    } else if (a[from] == '/' && a[from + 1] == '*') {
+      while (at + 1 < end && !(a[at] == '*' && a[at + 1] == '/')) {
+        at++;
+      }
+      return Math.min(at + 2, end);
+    } else if (a[from] == a[from + 1] && (a[from] == '-' || a[from] == '/')) {
+      while (at < end && a[at] != '\n' && a[at] != '\r') {
+        at++;
+      }
+      return at;
+    }
+    return Character.isWhitespace(a[from]) ? from + 1 : from;
+  }
+
+  /** Whether a TABLE.QUERY writes its result into a key. */
+  public static boolean hasInto(Arguments arguments) {
+    int into = intoAt(arguments);
+    return into > 0 && into < arguments.argc() && arguments.is(into, "into");
+  }
+
+  /** The position behind as many keys as argument 1 says; 0: there are not as many. */
+  private static int intoAt(Arguments arguments) {
+    boolean isNumber = arguments.argc() > 2 && arguments.isLong(1);
+    long keys = isNumber ? arguments.longAt(1) : 0;
+    return keys < 1 || keys > arguments.argc() - 2 ? 0 : (int) keys + 2;
+  }
+
+  /** The single key of MIGRATE, or those after KEYS, which requires the single key to be empty. */
+  public static boolean migrate(Arguments arguments, KeyFinder.Keys to) {
+    int first = 3;
+    int end = 4;
+    for (int i = 6; i < arguments.argc() - 1; i++) {
+      if (arguments.is(i, "keys")) {
+        if (!arguments.is(3, "")) {
+          return false;
+        }
+        first = i + 1;
+        end = arguments.argc();
+        break;
+      }
+      if (arguments.is(i, "auth")) {
+        i++;
+      } else if (arguments.is(i, "auth2")) {
+        i += 2;
+      }
+    }
+    for (int i = first; i < end; i++) {
+      to.key(i, "RW ACCESS DELETE");
+    }
+    return true;
+  }
+}

@@ -1,0 +1,113 @@
+package io.hydrion.script.lua;
+
+import org.jspecify.annotations.Nullable;
+
+/** A place in a program where a value is called. Outcomes are those of {@link LuaFunction}. */
+public final class CallSite extends Site {
+  /** Whether the call is the last thing that its function does. */
+  private final boolean isTail;
+
+  /** A call of the function that the operand names. */
+  public CallSite(ChunkName chunk, int line, @Nullable Operand function, boolean isTail) {
+    super(chunk, line, function);
+    this.isTail = isTail;
+  }
+
+  public @Nullable Object call(LuaClosure caller, @Nullable Object f) {
+    if (!(f instanceof LuaFunction g)) {
+      return callValue(caller, f);
+    } else if (defers(caller.state, g)) {
+      return caller.state.deferTail(g);
+    }
+    try {
+      return g.call(caller.state);
+    } catch (LuaError e) {
+      return passed(e, g, caller);
+    }
+  }
+
+  public @Nullable Object call(LuaClosure caller, @Nullable Object f, @Nullable Object a) {
+    if (!(f instanceof LuaFunction g)) {
+      return callValue(caller, f, a);
+    } else if (defers(caller.state, g)) {
+      return caller.state.deferTail(g, a);
+    }
+    try {
+      return g.call(caller.state, a);
+    } catch (LuaError e) {
+      return passed(e, g, caller);
+    }
+  }
+
+  public @Nullable Object call(
+      LuaClosure caller, @Nullable Object f, @Nullable Object a, @Nullable Object b) {
+    if (!(f instanceof LuaFunction g)) {
+      return callValue(caller, f, a, b);
+    } else if (defers(caller.state, g)) {
+      return caller.state.deferTail(g, a, b);
+    }
+    try {
+      return g.call(caller.state, a, b);
+    } catch (LuaError e) {
+      return passed(e, g, caller);
+    }
+  }
+
+  public @Nullable Object call(
+      LuaClosure caller,
+      @Nullable Object f,
+      @Nullable Object a,
+      @Nullable Object b,
+      @Nullable Object c) {
+    if (!(f instanceof LuaFunction g)) {
+      return callValue(caller, f, a, b, c);
+    } else if (defers(caller.state, g)) {
+      return caller.state.deferTail(g, a, b, c);
+    }
+    try {
+      return g.call(caller.state, a, b, c);
+    } catch (LuaError e) {
+      return passed(e, g, caller);
+    }
+  }
+
+  public @Nullable Object callAll(LuaClosure caller, @Nullable Object f, @Nullable Object[] args) {
+    if (!(f instanceof LuaFunction g)) {
+      return callValue(caller, f, args);
+    } else if (defers(caller.state, g)) {
+      return caller.state.deferTail(g, args);
+    }
+    try {
+      return g.call(caller.state, args);
+    } catch (LuaError e) {
+      return passed(e, g, caller);
+    }
+  }
+
+  /** Calls a value that is not a function but may have a call metamethod. */
+  private @Nullable Object callValue(
+      LuaClosure caller, @Nullable Object value, @Nullable Object... args) {
+    if (!(caller.state.metamethod(value, Metamethod.CALL) instanceof LuaFunction f)) {
+      throw typeError("call", operands[0], value);
+    }
+    return callAll(caller, f, Values.prepend(value, args));
+  }
+
+  /** Whether the call must wait until its caller has returned, so that the stack stays shallow. */
+  private boolean defers(LuaState state, LuaFunction function) {
+    return isTail && state.isDeep() && function instanceof LuaClosure;
+  }
+
+  /**
+   * Records that an error is propagating through this call; a tail call has no position.
+   *
+   * @return the call's result if the error was a request to its caller
+   */
+  private Object passed(LuaError e, LuaFunction function, LuaClosure caller) {
+    if (e instanceof EnvironmentRequest request) {
+      return request.answer(caller);
+    }
+    e.passCall(chunk, line, operands[0], isTail && function instanceof LuaClosure);
+    throw e;
+  }
+}

@@ -1,0 +1,41 @@
+package io.hydrion.script.lua;
+
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The executable code of a Lua function: interpreted first, compiled when it is hot. Results are
+ * those of {@link LuaFunction}, or {@link Signal#TAIL}.
+ */
+public abstract class Code {
+  public abstract @Nullable Object call(LuaClosure closure);
+
+  public abstract @Nullable Object call(LuaClosure closure, @Nullable Object a);
+
+  public abstract @Nullable Object call(LuaClosure closure, @Nullable Object a, @Nullable Object b);
+
+  public abstract @Nullable Object call(
+      LuaClosure closure, @Nullable Object a, @Nullable Object b, @Nullable Object c);
+
+  public abstract @Nullable Object call(LuaClosure closure, @Nullable Object[] args);
+
+  /** Called once, when the function has become hot. */
+  public void onHot(Prototype prototype) {}
+
+  /** Whether this is bytecode. */
+  public boolean isCompiled() {
+    return true;
+  }
+
+  /** The arguments beyond the named parameters: the values of {@code ...}. */
+  public static @Nullable Object[] extra(@Nullable Object[] args, int parameters) {
+    return args.length > parameters
+        ? Arrays.copyOfRange(args, parameters, args.length)
+        : LuaFunction.NONE;
+  }
+
+  /** The values of {@code ...} for a function that may write to its arguments. */
+  public static @Nullable Object[] copy(@Nullable Object[] values) {
+    return values.clone();
+  }
+}

@@ -1,0 +1,402 @@
+package io.hydrion.script.lua;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The context in which programs run: global variables, metatables of types, and limits. One thread
+ * uses a state at a time; only {@link #interrupt} may come from another.
+ */
+public final class LuaState {
+  /*
+   * Call depth is measured in JVM frames, based on how deeply a function's nodes nest. A frame
+   * takes at most about 160 bytes, so a program uses at most 200 KB of the stack it started on;
+   * deeper calls continue in a strand with its own stack. Calls are counted too, in the bits above
+   * the frame count, because Lua 5.1 limits their number whether or not the functions are compiled.
+   */
+  private static final int DEPTH_MAX = 1200;
+
+  /** Enough for the calls that Lua allows, at the 25 frames of a simple interpreted function. */
+  private static final int DEEP_MAX = 410_000;
+
+  private static final long DEEP_STACK_BYTES = 96L << 20;
+  private static final long CALL = 1L << Integer.SIZE;
+  private static final long CALLS_END = 16_385 * CALL;
+
+  /** At this depth and beyond, tail calls are deferred until their caller has returned. */
+  private static final int DEFERRING_DEPTH = 400;
+
+  /** The maximum nesting depth of Java functions and coroutines. */
+  static final int NESTED_MAX = 200;
+
+  private static final int CLOSURE_BYTES = 48;
+  private static final int UPVALUE_BYTES = 32;
+
+  /** How many large stacks a program may use at once; each coroutine can need one. */
+  private static final int DEEP_STRANDS_MAX = 20;
+
+  /** The strand that runs now, null on the thread that called {@link #run}. */
+  @Nullable CoroutineThread strand;
+
+  public @Nullable Coroutine running;
+
+  /** The number of frames in use on this stack, plus {@link #CALL} times the number of calls. */
+  long depth;
+
+  int depthLimit = DEPTH_MAX;
+  int nested;
+
+  private final MemoryAccount account;
+  private final LuaTable globals;
+  private @Nullable LuaTable stringMetatable;
+  private volatile @Nullable Runnable interrupt;
+
+  private @Nullable LuaFunction tailFunction;
+  private @Nullable Object[] tailArguments = LuaFunction.NONE;
+
+  /** Strands that wait in a coroutine. */
+  private final Set<CoroutineThread> suspended = new LinkedHashSet<>();
+
+  /** All strands with a large stack, free or not. */
+  private final List<CoroutineThread> deepStrands = new ArrayList<>();
+
+  /** A state without any global variables, which shares a memory limit with others. */
+  public LuaState(LuaMemory memory) {
+    account = new MemoryAccount(memory);
+    globals = newTable();
+  }
+
+  public LuaTable globals() {
+    return globals;
+  }
+
+  /** The metatable of all strings, whose {@code __index} makes {@code s:upper()} work. */
+  public @Nullable LuaTable stringMetatable() {
+    return stringMetatable;
+  }
+
+  public void setStringMetatable(@Nullable LuaTable metatable) {
+    stringMetatable = metatable;
+  }
+
+  /** The main function of a program, with this state's globals. */
+  public LuaFunction load(Prototype main) {
+    return new LuaClosure(main, this, new Cell[0], globals);
+  }
+
+  /** The metatable of any value. */
+  public @Nullable LuaTable metatable(@Nullable Object value) {
+    if (value instanceof LuaTable t) {
+      return t.metatable();
+    } else if (value instanceof LuaString) {
+      return stringMetatable;
+    }
+    return value instanceof LuaUserdata u ? u.metatable : null;
+  }
+
+  public @Nullable Object metamethod(@Nullable Object value, Metamethod event) {
+    LuaTable metatable = metatable(value);
+    return metatable == null ? null : metatable.metamethod(event);
+  }
+
+  // ---- memory
+
+  public LuaTable newTable() {
+    return new LuaTable(account, 0, 0);
+  }
+
+  /** A table with room for elements 1 to {@code elements} and for {@code fields} others. */
+  public LuaTable newTable(int elements, int fields) {
+    return new LuaTable(account, elements, fields);
+  }
+
+  /** Creates a string and charges it to the program. The bytes must not change any more. */
+  public LuaString newString(byte[] bytes) {
+    return charged(LuaString.of(bytes), bytes.length + 32L);
+  }
+
+  /** A string of a copy of the bytes from one index up to another. */
+  public LuaString newString(byte[] bytes, int from, int to) {
+    reserve(to - from);
+    return newString(Arrays.copyOfRange(bytes, from, to));
+  }
+
+  /**
+   * Checks that this many bytes may be allocated. Call it before any allocation that a program can
+   * make large.
+   *
+   * @throws LuaError "not enough memory"
+   */
+  public void reserve(long bytes) {
+    account.reserve(bytes);
+  }
+
+  /** Charges the size of a new object to the program, and returns the object. */
+  public <T> T charged(T object, long bytes) {
+    account.charge(object, bytes);
+    return object;
+  }
+
+  /** The estimated bytes that have outlived their programs. Any thread may call this. */
+  public long retainedBytes() {
+    return account.retained();
+  }
+
+  /** The estimated number of bytes that programs hold. Any thread may call this. */
+  public long heldBytes() {
+    return account.held();
+  }
+
+  /** Called before a program that cannot reach anything that earlier ones have made. */
+  public void forgetHeldBytes() {
+    account.clear();
+  }
+
+  public LuaClosure newClosure(Prototype prototype, Cell[] upvalues, LuaTable environment) {
+    LuaClosure closure = new LuaClosure(prototype, this, upvalues, environment);
+    account.charge(closure, CLOSURE_BYTES + (long) UPVALUE_BYTES * upvalues.length);
+    return closure;
+  }
+
+  /** The {@code arg} table of a vararg function. */
+  public LuaTable argumentTable(@Nullable Object[] args) {
+    LuaTable table = newTable(args.length, 1);
+    for (int i = 0; i < args.length; i++) {
+      table.put(i + 1, args[i]);
+    }
+    table.put(LuaString.of("n"), (double) args.length);
+    return table;
+  }
+
+  // ---- interrupts
+
+  /**
+   * Makes the program's thread run an action soon, at the next call or end of a loop. An exception
+   * from the action ends the program: {@code pcall} catches only {@link LuaError}. Any thread may
+   * call this. If no program is running, the next one runs the action, so the action must check
+   * which program it has interrupted.
+   */
+  public void interrupt(Runnable action) {
+    interrupt = action;
+  }
+
+  /**
+   * Runs the action of an interrupt if there is one. Java functions that may run long (searches,
+   * sorts, conversions) call it in their loops.
+   */
+  public void checkInterrupt() {
+    if (interrupt != null) {
+      takeInterrupt();
+    }
+  }
+
+  private void takeInterrupt() {
+    Runnable action = interrupt;
+    interrupt = null;
+    if (action != null) {
+      onProgramThread(
+          () -> {
+            action.run();
+            return null;
+          });
+    }
+  }
+
+  /**
+   * Runs an action on the thread that called {@link #run}: functions that need its locks or its
+   * thread-bound state go through this, since coroutines and deep calls run on other threads.
+   */
+  public @Nullable Object onProgramThread(Supplier<@Nullable Object> action) {
+    CoroutineThread current = strand;
+    return current == null ? action.get() : current.ask(() -> onProgramThread(action));
+  }
+
+  // ---- calls
+
+  /**
+   * Runs a program or one of its functions from the host. Any coroutines that it leaves suspended
+   * are terminated.
+   *
+   * @return an outcome, see {@link LuaFunction}
+   * @throws LuaError an error that the program did not catch
+   */
+  public @Nullable Object run(LuaFunction function, @Nullable Object... args) {
+    depth = 0;
+    nested = 0;
+    try {
+      return function.call(this, args);
+    } catch (StackOverflowError e) {
+      throw LuaError.of(LuaString.of("stack overflow"), 0);
+    } catch (LuaError e) {
+      e.settle();
+      throw e;
+    } finally {
+      if (!suspended.isEmpty() || !deepStrands.isEmpty()) {
+        abandonStrands();
+      }
+      account.endRun();
+      strand = null;
+      running = null;
+      depthLimit = DEPTH_MAX;
+    }
+  }
+
+  /**
+   * Calls any value, including one with a {@code __call} metamethod, from a Java function.
+   *
+   * @return an outcome, see {@link LuaFunction}
+   */
+  public @Nullable Object call(@Nullable Object function, @Nullable Object... args) {
+    checkInterrupt();
+    beginCallbacks();
+    Object outcome;
+    if (function instanceof LuaFunction f) {
+      outcome = f.call(this, args);
+    } else if (metamethod(function, Metamethod.CALL) instanceof LuaFunction f) {
+      outcome = f.call(this, Values.prepend(function, args));
+    } else {
+      throw LuaError.of(LuaString.of("attempt to call a " + Values.type(function) + " value"), 0);
+    }
+    endCallbacks();
+    return outcome;
+  }
+
+  /**
+   * Signals that a Java function is about to call the program's functions directly, not through
+   * {@link #call}; no coroutine can yield inside them. After an error, {@link #endCallbacks} is not
+   * needed.
+   */
+  public void beginCallbacks() {
+    if (nested >= NESTED_MAX) {
+      throw new LuaError("C stack overflow");
+    }
+    nested++;
+  }
+
+  public void endCallbacks() {
+    nested--;
+  }
+
+  /** Implements {@code pcall}: returns true and the results, or false and the handler's result. */
+  public @Nullable Object[] protect(
+      Supplier<@Nullable Object> body, UnaryOperator<@Nullable Object> handler) {
+    long outerDepth = depth;
+    int outerNested = nested;
+    Object value;
+    try {
+      return Values.prepend(true, body.get());
+    } catch (StackOverflowError e) {
+      value = LuaString.of("stack overflow");
+    } catch (LuaError e) {
+      value = e.value();
+    }
+    depth = outerDepth;
+    nested = outerNested;
+    checkInterrupt(); // a program that is being killed does not get to see the error
+    try {
+      return new Object[] {false, handler.apply(value)};
+    } catch (LuaError e) {
+      depth = outerDepth;
+      nested = outerNested;
+      return new Object[] {false, LuaString.of("error in error handling")};
+    }
+  }
+
+  /** Begins a call that needs this many frames; false if they do not fit on this stack. */
+  public boolean enter(int frames) {
+    if (interrupt != null) {
+      takeInterrupt();
+    }
+    long next = depth + CALL + frames;
+    if ((int) next > depthLimit || next >= CALLS_END) {
+      return false;
+    }
+    depth = next;
+    return true;
+  }
+
+  public void leave(int frames) {
+    depth -= CALL + frames;
+  }
+
+  boolean isDeep() {
+    return (int) depth > DEFERRING_DEPTH;
+  }
+
+  /**
+   * Defers a tail call to {@link #finishTail}, which the caller of the running function invokes.
+   */
+  Object deferTail(LuaFunction function, @Nullable Object... args) {
+    tailFunction = function;
+    tailArguments = args;
+    return Signal.TAIL;
+  }
+
+  @Nullable Object finishTail() {
+    Object outcome;
+    do {
+      LuaClosure closure = (LuaClosure) tailFunction;
+      assert closure != null;
+      outcome = closure.prototype.code.call(closure, tailArguments);
+    } while (outcome == Signal.TAIL);
+    return outcome;
+  }
+
+  // ---- strands
+
+  private void abandonStrands() {
+    suspended.forEach(CoroutineThread::abandon);
+    suspended.clear();
+    deepStrands.forEach(CoroutineThread::abandon);
+    deepStrands.clear();
+  }
+
+  /** Continues in a strand with a large stack. */
+  public @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
+    if (depthLimit == DEEP_MAX) {
+      throw new LuaError("stack overflow");
+    }
+    return freeDeepStrand().start(call, depth & -CALL);
+  }
+
+  private CoroutineThread freeDeepStrand() {
+    for (CoroutineThread deep : deepStrands) {
+      if (deep.isDone()) {
+        return deep;
+      }
+    }
+    if (deepStrands.size() == DEEP_STRANDS_MAX) {
+      throw LuaError.outOfMemory();
+    }
+    Thread.Builder thread =
+        Thread.ofPlatform().daemon().name("lua-deep").stackSize(DEEP_STACK_BYTES);
+    deepStrands.add(new CoroutineThread(this, thread, DEEP_MAX));
+    return deepStrands.getLast();
+  }
+
+  /** Calls a function again, in a strand with a large stack. */
+  public @Nullable Object callDeeper(LuaClosure closure, @Nullable Object[] args) {
+    return callDeeper(() -> closure.prototype.code.call(closure, args));
+  }
+
+  /** Creates a strand for a coroutine and charges it to the program. */
+  CoroutineThread newStrand(Coroutine coroutine, int bytes) {
+    account.charge(coroutine, bytes);
+    account.checkHeld((suspended.size() + 1L) * bytes);
+    CoroutineThread made =
+        new CoroutineThread(this, Thread.ofVirtual().name("lua-coroutine"), DEPTH_MAX);
+    suspended.add(made);
+    return made;
+  }
+
+  void endStrand(CoroutineThread ended) {
+    suspended.remove(ended);
+    ended.abandon();
+  }
+}

@@ -1,0 +1,58 @@
+package io.hydrion.security.acl;
+
+import java.util.Locale;
+
+/**
+ * Why a user may not run a command.
+ *
+ * @param argument the position of the key, channel or database that is refused; 0 for the command
+ *     itself
+ */
+public record Denial(Reason reason, int argument) {
+  /** What a user lacks. When several apply, the last one in this order is reported. */
+  public enum Reason {
+    COMMAND,
+    DATABASE,
+    KEY,
+    AUTH,
+    CHANNEL;
+
+    /** The reason as the audit log has it. */
+    public String auditName() {
+      return "acl-" + name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  static final Denial COMMAND = new Denial(Reason.COMMAND, 0);
+
+  /** For the selected database, or for all of them. */
+  public static final Denial DATABASE = new Denial(Reason.DATABASE, 0);
+
+  /** Whether this denial takes precedence over another one. */
+  boolean precedes(Denial other) {
+    int order = reason.compareTo(other.reason);
+    return order > 0 || (order == 0 && argument > other.argument);
+  }
+
+  /**
+   * The error without its code.
+   *
+   * @param object the refused key, channel or database; empty: it is not shown
+   */
+  public String describe(String user, String command, String object) {
+    return switch (reason) {
+      case COMMAND -> "User " + user + " has no permissions to run the '" + command + "' command";
+      case DATABASE ->
+          object.isEmpty()
+              ? "No permissions to access database"
+              : "User " + user + " has no permissions to access database " + object;
+      case KEY, CHANNEL -> {
+        String what = reason == Reason.KEY ? "key" : "channel";
+        yield object.isEmpty()
+            ? "No permissions to access a " + what
+            : "User " + user + " has no permissions to access the '" + object + "' " + what;
+      }
+      case AUTH -> throw new IllegalStateException("no command is refused for this");
+    };
+  }
+}

@@ -1,0 +1,57 @@
+package io.hydrion.security.acl;
+
+import io.hydrion.util.Bytes;
+
+/** Keys that a user may read, write, or both. Immutable. */
+final class KeyPattern {
+  static final int READ = 1;
+  static final int WRITE = 2;
+
+  private final String text;
+  private final byte[] bytes;
+  private final int access;
+
+  /**
+   * @param text a glob pattern, with one character per byte
+   * @param access bits of {@link #READ} and {@link #WRITE}
+   */
+  KeyPattern(String text, int access) {
+    this.text = text;
+    this.access = access;
+    bytes = Bytes.of(text);
+  }
+
+  /** What a command does to a key, by the flags of its key spec. */
+  static int accessOf(String keyFlags) {
+    boolean writes =
+        keyFlags.contains("UPDATE") || keyFlags.contains("INSERT") || keyFlags.contains("DELETE");
+    return (keyFlags.contains("ACCESS") ? READ : 0) | (writes ? WRITE : 0);
+  }
+
+  String text() {
+    return text;
+  }
+
+  byte[] bytes() {
+    return bytes;
+  }
+
+  boolean allows(int wanted) {
+    return (access & wanted) == wanted;
+  }
+
+  /** The same keys with more permissions. */
+  KeyPattern with(int more) {
+    return new KeyPattern(text, access | more);
+  }
+
+  /** The rule that adds this pattern. */
+  @Override
+  public String toString() {
+    return switch (access) {
+      case READ -> "%R~" + text;
+      case WRITE -> "%W~" + text;
+      default -> "~" + text;
+    };
+  }
+}

@@ -1,0 +1,81 @@
+package io.hydrion.security.acl;
+
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SECRET_ALTERNATE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.config.Settings;
+import io.hydrion.util.Hmac;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One login of a node at the RESP port of another, in which both prove that they know {@code
+ * cluster-secret}. Immutable.
+ *
+ * <pre>
+ * AUTH "cluster node" address nonce   +challenge
+ * AUTH "cluster node" proof           +confirmation
+ * </pre>
+ *
+ * <p>Proof and confirmation cover the address that was dialed, and a node accepts only its own. So
+ * a host that has taken the address of one node cannot relay the login to another.
+ */
+public final class NodeLogin {
+  private static final int NONCE_BYTES = 16;
+  private static final SecureRandom RANDOM = new SecureRandom();
+
+  private final String exchange;
+
+  /** This node's secret, and then the alternate one, if any. */
+  private final List<String> secrets;
+
+  /**
+   * @param address of the accepting node, as {@code host:port}
+   */
+  public NodeLogin(Settings settings, String address, String nonce, String challenge) {
+    exchange = String.join(" ", address, nonce, challenge);
+    String secret = settings.get(CLUSTER_SECRET);
+    String alternate = settings.get(CLUSTER_SECRET_ALTERNATE);
+    secrets = alternate.isEmpty() ? List.of(secret) : List.of(secret, alternate);
+  }
+
+  private String sign(String secret, String role) {
+    byte[] key = ("hydrion login " + secret).getBytes(UTF_8);
+    return HexFormat.of()
+        .formatHex(Hmac.sha256(key).doFinal((role + ' ' + exchange).getBytes(UTF_8)));
+  }
+
+  /** Whether nodes log in this way; otherwise they need what clients need. */
+  public static boolean isOn(Settings settings) {
+    return settings.get(CLUSTER_ENABLED) && !settings.get(CLUSTER_SECRET).isEmpty();
+  }
+
+  /** A new nonce or challenge. */
+  public static String nonce() {
+    byte[] bytes = new byte[NONCE_BYTES];
+    RANDOM.nextBytes(bytes);
+    return HexFormat.of().formatHex(bytes);
+  }
+
+  public String proof() {
+    return sign(secrets.getFirst(), "connect");
+  }
+
+  /** The accepting node's answer to a proof; null if that is wrong. */
+  public @Nullable String confirm(byte[] proof) {
+    return secrets.stream()
+        .filter(secret -> MessageDigest.isEqual(proof, sign(secret, "connect").getBytes(UTF_8)))
+        .map(secret -> sign(secret, "accept"))
+        .findFirst()
+        .orElse(null);
+  }
+
+  public String confirmation() {
+    return sign(secrets.getFirst(), "accept");
+  }
+}

@@ -1,0 +1,231 @@
+package io.hydrion.security.tls;
+
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.HTTP_TLS;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_AUTH_CLIENTS_USER;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_PORT;
+import static io.hydrion.config.Directives.TLS_REPLICATION;
+
+import io.hydrion.config.ApplyHook;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import io.hydrion.util.time.Clock;
+import io.netty.channel.Channel;
+import java.io.IOException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
+import javax.net.ssl.SSLException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which connections of a server are encrypted, and encrypts them. New settings apply to new
+ * connections. Nothing of TLS is loaded until a directive asks for it. Thread-safe.
+ */
+public final class Tls {
+  private static final Logger LOG = LogManager.getLogger(Tls.class);
+  private static final long WARNING_MILLIS = 60_000;
+
+  /** How many refused clients may be in a handshake, only to be told why they are refused. */
+  private static final int EXPLANATIONS_MAX = 16;
+
+  /** This server's end of a connection. */
+  public enum Role {
+    RESP_SERVER,
+    HTTP_SERVER,
+
+    /** Demands a certificate, whatever {@code tls-auth-clients} says. */
+    NODE_SERVER,
+    NODE_CLIENT
+  }
+
+  private final Settings settings;
+  private final Clock clock;
+  private final boolean encryptsBus;
+  private final Network network = new SocketNetwork((to, host) -> contexts().secure(to, host));
+  private final Semaphore explanations = new Semaphore(EXPLANATIONS_MAX);
+  private final AtomicLong nextFailureMillis = new AtomicLong(Long.MIN_VALUE);
+  private final AtomicLong nextRefusalMillis = new AtomicLong(Long.MIN_VALUE);
+  private volatile @Nullable TlsContexts contexts;
+  private volatile boolean hasHadPort;
+  private volatile BiConsumer<String, String> refusals = (address, reason) -> {};
+
+  /** Reads no file yet; {@link #start} must follow. */
+  public Tls(Settings settings, Clock clock) {
+    this.settings = settings;
+    this.clock = clock;
+    encryptsBus = settings.get(TLS_CLUSTER);
+  }
+
+  /**
+   * Reads the certificates, and does so again whenever CONFIG SET names a directive of TLS.
+   *
+   * @throws ConfigException when the settings cannot be honoured
+   */
+  public void start() {
+    load();
+    ApplyHook hook = changed -> reload();
+    for (Directive<?> directive : Directive.all()) {
+      if (directive.name().startsWith("tls-") || directive == HTTP_TLS) {
+        settings.onChange(directive, hook);
+      }
+    }
+  }
+
+  private void load() {
+    boolean hasPort = settings.get(TLS_PORT) != 0;
+    if (settings.get(CLUSTER_ENABLED)) {
+      if (settings.get(TLS_CLUSTER) != encryptsBus) {
+        throw TLS_CLUSTER.error("tls-cluster cannot change while the node runs");
+      }
+      boolean hasPlainPort = settings.get(PORT) != 0 || settings.isEphemeral(PORT);
+      if (hasPort && !hasPlainPort && !encryptsPeers(settings)) {
+        throw TLS_CLUSTER.error("A node that has only a TLS port needs tls-cluster yes");
+      }
+    }
+    if (hasPort || settings.get(TLS_REPLICATION) || settings.get(TLS_CLUSTER) || encryptsHttp()) {
+      contexts = new TlsContexts(settings);
+      LOG.info("TLS: {}", contexts);
+    }
+  }
+
+  private @Nullable String reload() {
+    try {
+      load();
+      if (settings.get(TLS_PORT) == 0 && encryptsHttp()) {
+        settings.update(HTTP_TLS, "yes"); // for CONFIG REWRITE: a start would take auto for no
+      }
+      return null;
+    } catch (ConfigException e) {
+      LOG.warn("TLS stays as it was: {}", e.getMessage());
+      return "Unable to update TLS configuration. Check server logs.";
+    }
+  }
+
+  /** They are missing while a CONFIG SET that turns TLS on is still reading the files. */
+  private TlsContexts contexts() throws SSLException {
+    TlsContexts current = contexts;
+    if (current == null) {
+      throw new SSLException("TLS is not configured yet");
+    }
+    return current;
+  }
+
+  // ---- what is encrypted
+
+  /** Whether the link to a primary is encrypted; in a cluster, forwarded commands are too. */
+  public static boolean encryptsPeers(Settings settings) {
+    return settings.get(TLS_REPLICATION)
+        || (settings.get(CLUSTER_ENABLED) && settings.get(TLS_CLUSTER));
+  }
+
+  /** Whether other servers are to come to {@code tls-port} rather than to {@code port}. */
+  public static boolean peersUseTlsPort(Settings settings) {
+    return encryptsPeers(settings) && settings.get(TLS_PORT) != 0;
+  }
+
+  /** Records that {@code tls-port} is open. Closing it later does not turn HTTPS into HTTP. */
+  public void portOpened() {
+    hasHadPort = true;
+  }
+
+  /** Whether new connections to the HTTP port speak TLS. */
+  public boolean encryptsHttp() {
+    return switch (settings.get(HTTP_TLS)) {
+      case "yes" -> true;
+      case "no" -> false;
+      default -> hasHadPort || settings.get(TLS_PORT) != 0;
+    };
+  }
+
+  // ---- connections
+
+  /** Makes blocking, encrypted connections to other servers. */
+  public Network network() {
+    return network;
+  }
+
+  /**
+   * Puts TLS before all handlers of a channel. They see plaintext, and a {@link TlsPeer} as an
+   * event before the first bytes.
+   *
+   * @throws IOException when there is no certificate; the channel must not be used then
+   */
+  public void secure(Channel channel, Role role) throws IOException {
+    TlsTransport.install(channel, contexts().handler(role, channel.alloc()), this);
+  }
+
+  /**
+   * As {@link #secure}, for a client that has connected.
+   *
+   * @param refusal the error that it is to get; null if it has been admitted
+   * @return false when it gets no handshake; the channel must be closed then
+   */
+  public boolean accept(Channel channel, Role role, @Nullable String refusal) {
+    if (refusal != null && !mayExplain(channel, refusal)) {
+      warn(nextRefusalMillis, channel, "refused", refusal);
+      return false;
+    }
+    try {
+      secure(channel, role);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Whether a refused client gets a handshake, and then its error. It is not counted as a client,
+   * so only few do, and only for protected mode, whose error is the operator's only hint.
+   */
+  private boolean mayExplain(Channel channel, String refusal) {
+    if (!refusal.startsWith("DENIED") || !explanations.tryAcquire()) {
+      return false;
+    }
+    channel.closeFuture().addListener(closed -> explanations.release());
+    return true;
+  }
+
+  /** Whether a host name is in the server's certificate, other than by a wildcard. */
+  public boolean isOwnName(String host) {
+    TlsContexts current = contexts;
+    return current != null && current.hasName(host);
+  }
+
+  /** Sets who is told the address of each peer whose handshake fails here, and the reason. */
+  public void onRefusal(BiConsumer<String, String> listener) {
+    refusals = listener;
+  }
+
+  void refused(Channel channel, String reason) {
+    refusals.accept(Addresses.text(channel.remoteAddress()), reason);
+  }
+
+  String userField() {
+    return settings.get(TLS_AUTH_CLIENTS_USER);
+  }
+
+  void handshakeFailed(Channel channel, SSLException cause) {
+    warn(nextFailureMillis, channel, "failed", TlsTransport.reason(cause));
+  }
+
+  private void warn(AtomicLong nextMillis, Channel channel, String outcome, String reason) {
+    long now = clock.monotonicMillis();
+    long next = nextMillis.get();
+    if (now >= next && nextMillis.compareAndSet(next, now + WARNING_MILLIS)) {
+      LOG.warn(
+          "TLS handshake with {} {}: {}. This is logged at most once a minute.",
+          Addresses.text(channel.remoteAddress()),
+          outcome,
+          reason);
+    }
+  }
+}

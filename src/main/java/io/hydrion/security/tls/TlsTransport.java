@@ -1,0 +1,124 @@
+package io.hydrion.security.tls;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.PendingWriteQueue;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.SslCloseCompletionEvent;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.nio.channels.ClosedChannelException;
+import java.security.cert.CertificateException;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes an encrypted channel behave like a plain one: nothing is sent before it is flushed, closing
+ * does not wait for the peer, and failures are I/O errors. Belongs to the channel's event loop.
+ */
+final class TlsTransport extends ChannelDuplexHandler {
+  private static final int REASON_LENGTH_MAX = 200;
+
+  private final SslHandler ssl;
+  private final Tls tls;
+
+  /**
+   * Writes that are not flushed; the channel counts them as pending. Netty's handler sends all that
+   * it has when it closes or changes keys, but a reply must not leave before the log has its
+   * change.
+   */
+  private @Nullable PendingWriteQueue held;
+
+  private TlsTransport(SslHandler ssl, Tls tls) {
+    this.ssl = ssl;
+    this.tls = tls;
+  }
+
+  static void install(Channel channel, SslHandler ssl, Tls tls) {
+    channel.pipeline().addFirst(new TlsTransport(ssl, tls)).addFirst(ssl);
+  }
+
+  @Override
+  public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
+    if (held == null) {
+      held = new PendingWriteQueue(ctx);
+    }
+    held.add(message, promise);
+  }
+
+  @Override
+  public void flush(ChannelHandlerContext ctx) {
+    while (held != null && !held.isEmpty()) {
+      var unused = held.removeAndWrite();
+    }
+    ctx.flush();
+  }
+
+  /** Sends no close_notify to a peer that does not read: it would wait behind the other bytes. */
+  @Override
+  public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
+    ChannelOutboundBuffer unsent = ctx.channel().unsafe().outboundBuffer();
+    ChannelHandlerContext below = ctx.pipeline().context(ssl);
+    boolean isStuck = unsent != null && !unsent.isEmpty();
+    var unused = (isStuck && below != null ? below : ctx).close(promise);
+  }
+
+  @Override
+  public void handlerRemoved(ChannelHandlerContext ctx) {
+    if (held != null) {
+      held.removeAndFailAll(new ClosedChannelException());
+    }
+  }
+
+  @Override
+  public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+    if (event instanceof SslHandshakeCompletionEvent handshake) {
+      if (handshake.isSuccess()) {
+        ctx.fireUserEventTriggered(TlsPeer.of(ssl.engine().getSession(), tls.userField()));
+      } else if (handshake.cause() instanceof SSLException cause && ctx.channel().isActive()) {
+        tls.handshakeFailed(ctx.channel(), cause);
+        if (!ssl.engine().getUseClientMode()) {
+          tls.refused(ctx.channel(), refusal(cause) == null ? "tls-handshake" : "tls-certificate");
+        }
+      }
+    } else if (event instanceof SslCloseCompletionEvent closing) {
+      if (closing.isSuccess()) {
+        ctx.fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
+      }
+    } else {
+      ctx.fireUserEventTriggered(event);
+    }
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext ctx, Throwable failure) {
+    ctx.fireExceptionCaught(failure.getCause() instanceof SSLException e ? e : failure);
+  }
+
+  /** Why the peer's certificate has been refused; null if that is not the failure. */
+  private static @Nullable Throwable refusal(SSLException failure) {
+    Throwable cause = failure;
+    while (cause != null && !(cause instanceof CertificateException)) {
+      cause = cause.getCause();
+    }
+    return cause;
+  }
+
+  /** Why a handshake has failed, fit for the log: without a peer's bytes, which may be secret. */
+  static String reason(SSLException failure) {
+    if (failure instanceof NotSslRecordException) {
+      return "the peer does not speak TLS";
+    }
+    Throwable refusal = refusal(failure);
+    String why =
+        refusal == null
+            ? String.valueOf(failure.getMessage())
+            : "its certificate is refused: " + refusal.getMessage();
+    String text = why.replaceAll("\\P{Print}", "?");
+    return text.substring(0, Math.min(text.length(), REASON_LENGTH_MAX));
+  }
+}

@@ -1,8 +1,0 @@
-/**
- * Aggregate functions, and the hash tables that number groups and join keys. Each object belongs to
- * one thread.
- */
-@NullMarked
-package io.hydrion.table.aggregate;
-
-import org.jspecify.annotations.NullMarked;

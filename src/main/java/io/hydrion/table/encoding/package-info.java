@@ -1,5 +1,0 @@
-/** The compressed columns that tables keep. A {@code Segment} is immutable. */
-@NullMarked
-package io.hydrion.table.encoding;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * Tables as part of a server: the value type, TABLE.* and CODEC.*, and the threads that run
- * queries.
- */
-@NullMarked
-package io.hydrion.table.service;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The clock that a server reads. An application passes its own to control expiry in tests. */
-@NullMarked
-package io.hydrion.time;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,216 @@
+package io.hydrion.util.algorithm.regex;
+
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+
+/**
+ * A POSIX extended regular expression on bytes, with the additions of the TRE library that Redis
+ * uses: {@code \w \d \s \b \< \x41 \Q…\E (?i)} and their like, but no back references. Tells only
+ * whether a text contains a match, in time proportional to the length of the text. Not thread-safe.
+ */
+public final class Regex {
+  /*
+   * The expression is a program (RegexParser) whose instructions are states. All states that are
+   * possible at a position of the text are kept in a list, from which the list for the next
+   * position follows.
+   */
+
+  /** Consumes a byte of the set with the number in {@link #first}. */
+  static final int BYTE = 0;
+
+  /** Goes on at both {@link #first} and {@link #second}. */
+  static final int SPLIT = 1;
+
+  /** Goes on at {@link #first}. */
+  static final int JUMP = 2;
+
+  /** Goes on if the position in the text is one of the kind in {@link #first}. */
+  static final int ASSERT = 3;
+
+  static final int MATCH = 4;
+
+  // Kinds of positions.
+  static final int TEXT_START = 0;
+  static final int TEXT_END = 1;
+  static final int WORD_START = 2;
+  static final int WORD_END = 3;
+  static final int WORD_EDGE = 4;
+  static final int NO_WORD_EDGE = 5;
+
+  /** A match that takes more steps than this fails: some tens of milliseconds. */
+  public static final long STEPS_MAX = 10_000_000;
+
+  private final int size;
+  private final byte[] operations;
+  private final int[] first;
+  private final int[] second;
+  private final long[][] sets;
+
+  /** The bytes with which a match can begin. */
+  private final long[] beginnings = new long[4];
+
+  private int[] states;
+  private int[] nextStates;
+  private int count;
+  private final int[] pending;
+
+  /** The position for which each state was added last, so that none is added twice. */
+  private final int[] addedAt;
+
+  private byte[] text = Bytes.EMPTY;
+  private int start;
+  private int end;
+  private long steps;
+
+  Regex(int size, byte[] operations, int[] first, int[] second, long[][] sets) {
+    this.size = size;
+    this.operations = operations;
+    this.first = first;
+    this.second = second;
+    this.sets = sets;
+    states = new int[size];
+    nextStates = new int[size];
+    pending = new int[size + 1];
+    addedAt = new int[size];
+    findBeginnings();
+  }
+
+  private void findBeginnings() {
+    Arrays.fill(addedAt, -1);
+    boolean needsByte = !add(0, 0);
+    for (int i = 0; i < count; i++) {
+      for (int word = 0; word < beginnings.length; word++) {
+        beginnings[word] |= sets[first[states[i]]][word];
+      }
+    }
+    if (!needsByte || hasPositions()) {
+      Arrays.fill(beginnings, -1);
+    }
+  }
+
+  private boolean hasPositions() {
+    for (int i = 0; i < size; i++) {
+      if (operations[i] == ASSERT) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean contains(long[] set, int c) {
+    return (set[(c & 0xff) >> 6] >>> c & 1) != 0;
+  }
+
+  /**
+   * Compiles an expression.
+   *
+   * @throws RegexException when it is invalid
+   */
+  public static Regex compile(byte[] a, int off, int len, boolean ignoresCase) {
+    return new RegexParser(a, off, len, ignoresCase).parse();
+  }
+
+  /** The number of states, to which the memory and the time per byte are proportional. */
+  public int size() {
+    return size;
+  }
+
+  /** The steps that the last {@link #isIn} has taken. */
+  public long steps() {
+    return steps;
+  }
+
+  /** Whether a part of the text matches. */
+  public boolean isIn(byte[] a, int off, int len) {
+    text = a;
+    start = off;
+    end = off + len;
+    steps = 0;
+    count = 0;
+    Arrays.fill(addedAt, -1);
+    boolean isAnchored = operations[0] == ASSERT && first[0] == TEXT_START;
+    for (int at = off; ; at++) {
+      while (count == 0 && at < end && !contains(beginnings, a[at])) {
+        at++;
+      }
+      if ((at == off || !isAnchored) && add(0, at)) {
+        return true;
+      }
+      if (at == end || (isAnchored && count == 0) || steps > STEPS_MAX) {
+        return false;
+      }
+      if (advance(at)) {
+        return true;
+      }
+    }
+  }
+
+  /** Computes the states after the byte at a position; true when one of them is a match. */
+  private boolean advance(int at) {
+    int c = text[at];
+    int[] now = states;
+    int n = count;
+    states = nextStates;
+    nextStates = now;
+    count = 0;
+    steps += n + 1;
+    for (int i = 0; i < n; i++) {
+      int state = now[i];
+      if (contains(sets[first[state]], c) && add(state + 1, at + 1)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Adds a state and all that follow from it without a byte; true when one is a match. */
+  private boolean add(int state, int at) {
+    int waiting = 0;
+    pending[waiting++] = state;
+    while (waiting > 0) {
+      int s = pending[--waiting];
+      if (addedAt[s] == at) {
+        continue;
+      }
+      addedAt[s] = at;
+      steps++;
+      switch (operations[s]) {
+        case BYTE -> states[count++] = s;
+        case JUMP -> pending[waiting++] = first[s];
+        case SPLIT -> {
+          pending[waiting++] = second[s];
+          pending[waiting++] = first[s];
+        }
+        case ASSERT -> {
+          if (holds(first[s], at)) {
+            pending[waiting++] = s + 1;
+          }
+        }
+        default -> {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /** As in TRE, a zero byte counts as the end. */
+  private boolean holds(int kind, int at) {
+    boolean isStart = at == start;
+    boolean isEnd = at == end || text[at] == 0;
+    boolean before = !isStart && isWord(text[at - 1]);
+    boolean after = !isEnd && isWord(text[at]);
+    return switch (kind) {
+      case TEXT_START -> isStart;
+      case TEXT_END -> isEnd;
+      case WORD_START -> !before && after;
+      case WORD_END -> before && !after;
+      case WORD_EDGE -> isStart || isEnd || before != after;
+      default -> !isStart && !isEnd && before == after;
+    };
+  }
+
+  private static boolean isWord(int c) {
+    return c == '_' || c >= '0' && c <= '9' || Bytes.lower(c) >= 'a' && Bytes.lower(c) <= 'z';
+  }
+}

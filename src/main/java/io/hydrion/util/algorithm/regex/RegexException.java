@@ -1,0 +1,15 @@
+package io.hydrion.util.algorithm.regex;
+
+/** A regular expression is invalid; the message says why, in the words of Redis. */
+public final class RegexException extends RuntimeException {
+  private static final long serialVersionUID = 1L;
+
+  public RegexException(String message) {
+    super(message, null, false, false);
+  }
+
+  /** The expression needs too many states. */
+  public static RegexException tooLarge() {
+    return new RegexException("invalid regular expression: Out of memory");
+  }
+}

@@ -1,0 +1,532 @@
+package io.hydrion.util.algorithm.regex;
+
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** Parses a regular expression and writes the program of a {@link Regex}. */
+final class RegexParser {
+  /*
+   * The text becomes a tree of nodes first, because a repeated part is written several times. What
+   * TRE makes of doubtful expressions is kept: a closing parenthesis without an opening one is a
+   * character, and flags as in (?i) hold up to the end of the group.
+   */
+
+  /** The largest number in braces. */
+  private static final int REPEAT_MAX = 255;
+
+  /** The maximum number of instructions. */
+  private static final int PROGRAM_MAX = 1 << 16;
+
+  /** The maximum number of groups within one another. */
+  private static final int DEPTH_MAX = 250;
+
+  private static final int ENDLESS = -1;
+  private static final String NO_CLASS = "Unknown character class name";
+  private static final String CLASSES =
+      "alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit";
+
+  private sealed interface Node {}
+
+  /** A byte of a set; the numbers of the bits are the bytes. */
+  private record OneOf(long[] set) implements Node {}
+
+  private record Position(int kind) implements Node {}
+
+  private record Sequence(List<Node> parts) implements Node {}
+
+  private record Choice(List<Node> branches) implements Node {}
+
+  private record Repeat(Node part, int least, int most) implements Node {}
+
+  private static final Node NOTHING = new Sequence(List.of());
+
+  private final byte[] a;
+  private final int end;
+  private int at;
+  private boolean ignoresCase;
+  private boolean knowsLines;
+  private boolean isLiteral;
+  private int depth;
+  private int nesting;
+  private int groups;
+  private int reference = -1;
+
+  private int size;
+  private byte[] operations = new byte[64];
+  private int[] first = new int[64];
+  private int[] second = new int[64];
+  private final List<long[]> sets = new ArrayList<>();
+
+  RegexParser(byte[] a, int off, int len, boolean ignoresCase) {
+    this.a = a;
+    this.ignoresCase = ignoresCase;
+    at = off;
+    end = off + len;
+  }
+
+  Regex parse() {
+    Node all = expression();
+    if (depth > 0) {
+      throw invalid("Missing ')'");
+    }
+    if (reference > groups) {
+      throw invalid("Invalid back reference");
+    }
+    if (reference >= 0) {
+      throw new RegexException("regular expression backreferences are not supported");
+    }
+    write(all);
+    add(Regex.MATCH, 0, 0);
+    return new Regex(size, operations, first, second, sets.toArray(long[][]::new));
+  }
+
+  private static RegexException invalid(String reason) {
+    return new RegexException("invalid regular expression: " + reason);
+  }
+
+  // ---- parsing
+
+  private boolean isAt(char c) {
+    return at < end && a[at] == c;
+  }
+
+  private boolean isAt(int ahead, char c) {
+    return at + ahead < end && a[at + ahead] == c;
+  }
+
+  /** Branches up to the end of the group, which is passed, or of the text. */
+  private Node expression() {
+    if (++nesting > DEPTH_MAX) {
+      throw RegexException.tooLarge();
+    }
+    List<Node> branches = new ArrayList<>();
+    branches.add(branch());
+    while (isAt('|') && !isLiteral) {
+      at++;
+      branches.add(branch());
+    }
+    if (isAt(')') && !isLiteral) {
+      at++;
+    }
+    nesting--;
+    return branches.size() == 1 ? branches.getFirst() : new Choice(branches);
+  }
+
+  private Node branch() {
+    List<Node> parts = new ArrayList<>();
+    parts.add(piece());
+    while (at < end) {
+      if (!isLiteral && a[at] == '|') {
+        break;
+      }
+      if (!isLiteral && a[at] == ')' && depth > 0) {
+        depth--;
+        break;
+      }
+      parts.add(piece());
+    }
+    return parts.size() == 1 ? parts.getFirst() : new Sequence(parts);
+  }
+
+  /** An atom and the operators after it. */
+  private Node piece() {
+    Node node = atom();
+    while (at < end && !isLiteral) {
+      int c = a[at];
+      if (c == '{') {
+        at++;
+        node = counted(node);
+      } else if (c == '*' || c == '+' || c == '?') {
+        at++;
+        endOperator();
+        node = new Repeat(node, c == '+' ? 1 : 0, c == '?' ? 1 : ENDLESS);
+      } else {
+        break;
+      }
+    }
+    return node;
+  }
+
+  /** Whether an operator is greedy makes no difference here. */
+  private void endOperator() {
+    if (isAt('?')) {
+      at++;
+    } else if (isAt('*') || isAt('+')) {
+      throw invalid("Invalid use of repetition operators");
+    }
+  }
+
+  private Node counted(Node node) {
+    int least = number();
+    int most = least;
+    if (isAt(',')) {
+      at++;
+      most = number();
+      least = Math.max(0, least);
+    }
+    if (most >= 0 && least > most) {
+      throw invalid("Invalid contents of {}");
+    }
+    if (least > REPEAT_MAX || most > REPEAT_MAX) {
+      throw invalid("Maximum repetition in {} larger than " + REPEAT_MAX);
+    }
+    if (at == end) {
+      throw invalid("Missing '}'");
+    }
+    if (a[at] != '}' || a[at - 1] == '{') {
+      throw invalid("Invalid contents of {}");
+    }
+    at++;
+    endOperator();
+    return new Repeat(node, least, most);
+  }
+
+  /** A decimal number; -1 when there is none. */
+  private int number() {
+    int from = at;
+    int n = 0;
+    while (at < end && a[at] >= '0' && a[at] <= '9') {
+      n = Math.min(REPEAT_MAX + 1, n * 10 + a[at++] - '0');
+    }
+    return at == from ? -1 : n;
+  }
+
+  private Node atom() {
+    if (isLiteral) {
+      return literal();
+    }
+    if (at == end) {
+      return NOTHING;
+    }
+    int c = a[at];
+    switch (c) {
+      case '(' -> {
+        return group();
+      }
+      case ')' -> {
+        if (depth > 0) {
+          return NOTHING;
+        }
+      }
+      case '[' -> {
+        at++;
+        return new OneOf(bracket());
+      }
+      case '\\' -> {
+        return escaped();
+      }
+      case '.' -> {
+        at++;
+        long[] all = {-1, -1, -1, -1};
+        if (knowsLines) {
+          all[0] &= ~(1L << '\n');
+        }
+        return new OneOf(all);
+      }
+      case '^', '$' -> {
+        at++;
+        return new Position(c == '^' ? Regex.TEXT_START : Regex.TEXT_END);
+      }
+      case '|', '*', '+', '?', '{' -> {
+        return NOTHING;
+      }
+      default -> {}
+    }
+    at++;
+    return character(c & 0xff);
+  }
+
+  /** Text between \Q and \E. */
+  private Node literal() {
+    if (isAt('\\') && isAt(1, 'E')) {
+      isLiteral = false;
+      at += 2;
+      return piece();
+    }
+    return at == end ? NOTHING : character(a[at++] & 0xff);
+  }
+
+  private Node character(int c) {
+    long[] set = new long[4];
+    if (c <= 0xff) {
+      add(set, c, c);
+    }
+    return new OneOf(set);
+  }
+
+  private Node group() {
+    if (!isAt(1, '?')) {
+      at++;
+      depth++;
+      groups++;
+      return expression();
+    }
+    at += 2;
+    boolean caseBefore = ignoresCase;
+    boolean linesBefore = knowsLines;
+    flags();
+    Node node = expression();
+    ignoresCase = caseBefore;
+    knowsLines = linesBefore;
+    return node;
+  }
+
+  /** Flags, a comment, or the colon of a group that is not counted. */
+  private void flags() {
+    boolean value = true;
+    while (at < end) {
+      int c = a[at++];
+      switch (c) {
+        case 'i' -> ignoresCase = value;
+        case 'n' -> knowsLines = value;
+        case 'r', 'U' -> {}
+        case '-' -> value = false;
+        case ':' -> {
+          depth++;
+          return;
+        }
+        case ')' -> {
+          return;
+        }
+        case '#' -> {
+          at = Bytes.indexOf(a, at, end, ')');
+          if (at < 0 || at == end) {
+            throw invalid("Invalid regexp");
+          }
+          at++;
+          return;
+        }
+        default -> throw invalid("Invalid regexp");
+      }
+    }
+    throw invalid("Invalid regexp");
+  }
+
+  private Node escaped() {
+    if (at + 1 == end) {
+      throw invalid("Trailing backslash");
+    }
+    int c = a[at + 1];
+    at += 2;
+    switch (c) {
+      case 'w', 'W', 's', 'S', 'd', 'D' -> {
+        long[] set = new long[4];
+        int kind = Bytes.lower(c);
+        addClass(set, kind == 'w' ? "alnum" : kind == 's' ? "space" : "digit");
+        if (kind == 'w') {
+          add(set, '_', '_');
+        }
+        return new OneOf(c == kind ? set : inverted(set));
+      }
+      case 'Q' -> {
+        isLiteral = true;
+        return literal();
+      }
+      case 'b' -> {
+        return new Position(Regex.WORD_EDGE);
+      }
+      case 'B' -> {
+        return new Position(Regex.NO_WORD_EDGE);
+      }
+      case '<' -> {
+        return new Position(Regex.WORD_START);
+      }
+      case '>' -> {
+        return new Position(Regex.WORD_END);
+      }
+      case 'x' -> {
+        return character(hexadecimal());
+      }
+      default -> {
+        int control = "tnrfae".indexOf(c);
+        if (control >= 0) {
+          return character("\t\n\r\f\u0007\u001b".charAt(control));
+        }
+        if (c >= '0' && c <= '9') {
+          reference = Math.max(reference, c - '0');
+        }
+        return character(c);
+      }
+    }
+  }
+
+  /** Up to two digits, or up to eight in braces. */
+  private int hexadecimal() {
+    boolean inBraces = isAt('{');
+    at += inBraces ? 1 : 0;
+    long value = 0;
+    for (int most = inBraces ? 8 : 2; most > 0 && at < end; most--) {
+      int digit = Character.digit(a[at], 16);
+      if (digit < 0) {
+        break;
+      }
+      value = value << 4 | digit;
+      at++;
+    }
+    if (inBraces && !isAt('}')) {
+      throw invalid("Missing '}'");
+    }
+    at += inBraces ? 1 : 0;
+    return (int) Math.min(value, Integer.MAX_VALUE);
+  }
+
+  // ---- sets of bytes
+
+  private long[] bracket() {
+    boolean isNegated = isAt('^');
+    at += isNegated ? 1 : 0;
+    long[] set = new long[4];
+    int from = at;
+    while (true) {
+      if (at == end) {
+        throw invalid("Missing ']'");
+      }
+      if (a[at] == ']' && at > from) {
+        at++;
+        return isNegated ? inverted(set) : set;
+      }
+      int c = a[at] & 0xff;
+      if (isAt(1, '-') && at + 2 < end && a[at + 2] != ']') {
+        int to = a[at + 2] & 0xff;
+        if (c > to) {
+          throw invalid("Invalid character range");
+        }
+        add(set, c, to);
+        at += 3;
+      } else if (c == '[' && (isAt(1, '.') || isAt(1, '='))) {
+        throw invalid("Unknown collating element");
+      } else if (c == '[' && isAt(1, ':')) {
+        int colon = at + 2;
+        while (colon < end && a[colon] != ':') {
+          colon++;
+        }
+        if (colon == end) {
+          throw invalid(NO_CLASS);
+        }
+        addClass(set, Bytes.string(a, at + 2, colon - at - 2));
+        at = Math.min(end, colon + 2);
+      } else if (c == '-' && at > from && at + 1 < end && a[at + 1] != ']') {
+        throw invalid("Invalid character range");
+      } else {
+        add(set, c, c);
+        at++;
+      }
+    }
+  }
+
+  private void add(long[] set, int from, int to) {
+    for (int c = from; c <= to; c++) {
+      set[c >> 6] |= 1L << c;
+      int lower = Bytes.lower(c);
+      if (ignoresCase && lower >= 'a' && lower <= 'z') {
+        set[1] |= 1L << lower | 1L << lower - 32;
+      }
+    }
+  }
+
+  private void addClass(long[] set, String name) {
+    if (!List.of(CLASSES.split(" ")).contains(name)) {
+      throw invalid(NO_CLASS);
+    }
+    for (int c = 0; c < 128; c++) {
+      if (isIn(name, c)) {
+        add(set, c, c);
+      }
+    }
+  }
+
+  private static boolean isIn(String name, int c) {
+    boolean isDigit = c >= '0' && c <= '9';
+    boolean isUpper = c >= 'A' && c <= 'Z';
+    boolean isLower = c >= 'a' && c <= 'z';
+    boolean isVisible = c > ' ' && c < 127;
+    return switch (name) {
+      case "alnum" -> isDigit || isUpper || isLower;
+      case "alpha" -> isUpper || isLower;
+      case "blank" -> c == ' ' || c == '\t';
+      case "cntrl" -> c < ' ' || c == 127;
+      case "digit" -> isDigit;
+      case "graph" -> isVisible;
+      case "lower" -> isLower;
+      case "print" -> isVisible || c == ' ';
+      case "punct" -> isVisible && !isDigit && !isUpper && !isLower;
+      case "space" -> c == ' ' || c >= '\t' && c <= '\r';
+      case "upper" -> isUpper;
+      case "xdigit" -> Character.digit(c, 16) >= 0;
+      default -> true; // ascii
+    };
+  }
+
+  private static long[] inverted(long[] set) {
+    return new long[] {~set[0], ~set[1], ~set[2], ~set[3]};
+  }
+
+  // ---- writing the program
+
+  private int add(int operation, int to, int orTo) {
+    if (size == PROGRAM_MAX) {
+      throw RegexException.tooLarge();
+    }
+    if (size == operations.length) {
+      operations = Arrays.copyOf(operations, 2 * size);
+      first = Arrays.copyOf(first, 2 * size);
+      second = Arrays.copyOf(second, 2 * size);
+    }
+    operations[size] = (byte) operation;
+    first[size] = to;
+    second[size] = orTo;
+    return size++;
+  }
+
+  private void write(Node node) {
+    switch (node) {
+      case OneOf one -> {
+        add(Regex.BYTE, sets.size(), 0);
+        sets.add(one.set);
+      }
+      case Position position -> add(Regex.ASSERT, position.kind, 0);
+      case Sequence sequence -> sequence.parts.forEach(this::write);
+      case Choice choice -> write(choice);
+      case Repeat repeat -> write(repeat);
+    }
+  }
+
+  private void write(Choice choice) {
+    int last = choice.branches.size() - 1;
+    int[] jumps = new int[last];
+    for (int i = 0; i < last; i++) {
+      int split = add(Regex.SPLIT, size + 1, 0);
+      write(choice.branches.get(i));
+      jumps[i] = add(Regex.JUMP, 0, 0);
+      second[split] = size;
+    }
+    write(choice.branches.get(last));
+    for (int jump : jumps) {
+      first[jump] = size;
+    }
+  }
+
+  private void write(Repeat repeat) {
+    int from = size;
+    for (int i = 0; i < repeat.least && (i == 0 || size > from); i++) {
+      write(repeat.part); // once if it is empty
+    }
+    if (repeat.most == ENDLESS) {
+      int split = add(Regex.SPLIT, size + 1, 0);
+      write(repeat.part);
+      add(Regex.JUMP, split, 0);
+      second[split] = size;
+      return;
+    }
+    int[] splits = new int[repeat.most - repeat.least];
+    for (int i = 0; i < splits.length; i++) {
+      splits[i] = add(Regex.SPLIT, size + 1, 0);
+      write(repeat.part);
+    }
+    for (int split : splits) {
+      second[split] = size;
+    }
+  }
+}

@@ -1,0 +1,33 @@
+package io.hydrion.util.time;
+
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The system's clock, with a wall time that can be ahead of it. Thread-safe. */
+public final class OffsetClock implements Clock {
+  private final AtomicLong offsetMicros = new AtomicLong();
+
+  public void advance(Duration duration) {
+    offsetMicros.addAndGet(TimeUnit.MICROSECONDS.convert(duration));
+  }
+
+  public void reset() {
+    offsetMicros.set(0);
+  }
+
+  @Override
+  public long millis() {
+    return micros() / 1000;
+  }
+
+  @Override
+  public long micros() {
+    return Clock.system().micros() + offsetMicros.get();
+  }
+
+  @Override
+  public long nanos() {
+    return Clock.system().nanos();
+  }
+}

@@ -1,0 +1,705 @@
+package io.hydrion.cli.backup;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cli.BackupTool;
+import io.hydrion.cli.ImportTool;
+import io.hydrion.cli.Keygen;
+import io.hydrion.cli.RestoreTool;
+import io.hydrion.cli.Tool;
+import io.hydrion.cluster.Certificates;
+import io.hydrion.cluster.TwoNodes;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.persistence.rdb.ContentTypes;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.testing.FullDisk;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestKeys;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.Network;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
+
+class BackupTest extends Deployments {
+  private static final List<String> STREAMS = List.of("a", "b", "c", "d", "e");
+
+  private static final List<String> WRITES =
+      List.of(
+          "SET a 1",
+          "SET b 2 PXAT 4102444800000",
+          "RPUSH list x y z",
+          "ZADD scores 1.5 x",
+          "HSET hash f 1 g 2",
+          "HPEXPIREAT hash 4102444800001 FIELDS 1 f",
+          "XADD log 1-1 f v",
+          "XGROUP CREATE log readers 0",
+          "XREADGROUP GROUP readers first STREAMS log >",
+          "TABLE.CREATE sales SCHEMA 2 id I64 city TEXT",
+          "TABLE.INSERT sales ROWS 2 1 Rome 2 Oslo",
+          "ACL SETUSER reader on >secret ~a* +get (~b* +set)");
+
+  private static final List<String> READS =
+      List.of(
+          "GET a",
+          "PEXPIRETIME a",
+          "PEXPIRETIME b",
+          "LRANGE list 0 -1",
+          "ZSCORE scores x",
+          "HPEXPIRETIME hash FIELDS 2 f g",
+          "XINFO STREAM log FULL",
+          "TABLE.QUERY 1 sales",
+          "ACL GETUSER reader",
+          "FCALL one 1 a",
+          "FCALL one 1 b");
+
+  private static void fill(Hydrion server) {
+    WRITES.forEach(command -> call(server, command));
+    server.client().call("FUNCTION", "LOAD", LIBRARY);
+    for (int i = 0; i < 3; i++) {
+      for (String stream : STREAMS) {
+        call(server, "EVENT.APPEND %s data-%d ID id-%d TYPE type".formatted(stream, i, i));
+      }
+    }
+    call(server, "EVENT.SNAPSHOT SAVE a 0 old");
+    call(server, "EVENT.SNAPSHOT SAVE a 1 state");
+    call(server, "EVENT.DELETE c");
+    call(server, "EVENT.DELETE d");
+    call(server, "EVENT.APPEND d again");
+  }
+
+  /** All that {@link #fill} has written, apart from positions. */
+  private static List<String> content(Hydrion server) {
+    Stream<String> events =
+        STREAMS.stream()
+            .flatMap(
+                stream ->
+                    Stream.of(
+                            "EVENT.READ %s WITHDELETED", "EVENT.INFO %s", "EVENT.SNAPSHOT LOAD %s")
+                        .map(command -> command.formatted(stream)));
+    return Stream.concat(READS.stream(), events)
+        .map(command -> call(server, command).replaceAll("position, \\d+", ""))
+        .toList();
+  }
+
+  private static String allEvents(Hydrion server) {
+    return call(server, "EVENT.READALL WITHDELETED");
+  }
+
+  private void backUp(Deployment source) throws IOException {
+    Disk disk = new FileDisk();
+    new Backup(source, disk, disk, folder(), false, progress()).run(10);
+  }
+
+  private void restoreInto(Deployment target) throws IOException {
+    new Restore(new FileDisk(), null, folder(), progress()).into(target, UserRules.Mode.ADD, false);
+  }
+
+  @Test
+  void server_comesBackWithEverything() throws Exception {
+    Hydrion source = server();
+    fill(source);
+    call(source, "DISK.PURGE"); // leaves gaps between positions
+    byte[] typed = dump(ContentTypes.payload(Bytes.of("{}"), 0, 2, Bytes.of("application/json")));
+    try (Jedis client = new Jedis("127.0.0.1", source.port(), 60_000)) {
+      client.select(3);
+      client.restore("typed", 0, typed);
+    }
+    assertSucceeds(backup(source.port()));
+    assertThat(Files.getPosixFilePermissions(folder().resolve("users.acl")))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(content(target)).isEqualTo(content(source));
+    assertThat(allEvents(target)).isEqualTo(allEvents(source));
+    assertThat(call(target, "DEBUG DIGEST")).isEqualTo(call(source, "DEBUG DIGEST"));
+    for (String append :
+        List.of("EVENT.APPEND a x ID id-1", "EVENT.APPEND c x ID id-1", "EVENT.APPEND b x")) {
+      assertThat(call(target, append)).isEqualTo(call(source, append));
+    }
+    try (Jedis client = new Jedis("127.0.0.1", target.port(), 60_000)) {
+      client.select(3);
+      assertThat(Bytes.string(client.dump("typed"))).contains("application/json");
+    }
+  }
+
+  private static byte[] dump(RdbOutput payload) {
+    return Arrays.copyOf(payload.array(), payload.size());
+  }
+
+  @Test
+  void cluster_comesBackOnMoreNodesOrOne() throws Exception {
+    List<Hydrion> source = cluster(2);
+    fill(source.getFirst());
+    move("b", source.getFirst(), source.getLast()); // leaves a copy of the stream
+    call(source.getFirst(), "DISK.PURGE");
+    move("b", source.getLast(), source.getFirst()); // follows a reset
+    call(source.getFirst(), "EVENT.APPEND b back");
+    assertSucceeds(backup(source.getLast().port()));
+    assertThat(output()).contains("7 keys, 14 events and 2 users");
+
+    for (Hydrion target : List.of(cluster(3).getFirst(), server())) {
+      assertSucceeds(restore(target.port()));
+      assertThat(content(target)).isEqualTo(content(source.getFirst()));
+      assertThat(call(target, "DBSIZE")).isEqualTo("7");
+    }
+  }
+
+  @Test
+  void eventsOfOneServer_keepTheirPositionsInACluster() throws Exception {
+    Hydrion source = server();
+    fill(source);
+    assertSucceeds(backup(source.port()));
+    Hydrion target = cluster(3).getFirst();
+    assertSucceeds(restore(target.port()));
+    assertThat(allEvents(target)).isEqualTo(allEvents(source));
+  }
+
+  @Test
+  void gapsBetweenPositions_reachReplicasAndSurviveARestart() throws Exception {
+    Hydrion source = server();
+    fill(source);
+    call(source, "DISK.PURGE");
+    assertSucceeds(backup(source.port()));
+    String home = Files.createDirectory(directory.resolve("target")).toString();
+    Hydrion target = server("dir", home);
+    Hydrion replica = server();
+    call(replica, "REPLICAOF 127.0.0.1 " + target.port());
+    soon().until(() -> call(replica, "INFO replication").contains("master_link_status:up"));
+    assertFails(restore(replica.port()), "is a replica");
+
+    assertSucceeds(restore(target.port()));
+    soon().until(() -> allEvents(replica).equals(allEvents(source)));
+    assertThat(call(target, "INFO stats")).contains("sync_full:1\r");
+    target.close();
+    assertThat(allEvents(server("dir", home))).isEqualTo(allEvents(source));
+  }
+
+  @Test
+  void largeCollection_arrivesInPartsWithinTheLimitsOfARequest() throws Exception {
+    Hydrion source = server("rdbcompression", "no");
+    for (int i = 0; i < 100; i++) {
+      call(source, "RPUSH list " + i + "x".repeat(100_000));
+    }
+    call(source, "PEXPIREAT list 4102444800000");
+    call(source, "SET text " + "y".repeat(700_000));
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("proto-max-bulk-len", "1mb");
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "DEBUG DIGEST")).isEqualTo(call(source, "DEBUG DIGEST"));
+    assertThat(call(target, "PEXPIRETIME list")).isEqualTo("4102444800000");
+  }
+
+  @Test
+  void whatHasExpiredSinceTheBackup_isLeftOut() throws Exception {
+    Hydrion source = server("import-mode", "yes");
+    call(source, "CLIENT IMPORT-SOURCE ON");
+    Stream.of(
+            "SET stays 1",
+            "SET key 1 PXAT 1000",
+            "HSET hash f 1",
+            "HPEXPIREAT hash 1000 FIELDS 1 f")
+        .forEach(command -> call(source, command));
+    assertSucceeds(backup(source.port()));
+    assertThat(output()).contains("3 keys");
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "EXISTS stays key")).isEqualTo("1");
+    assertThat(call(target, "HEXISTS hash f")).isEqualTo("0");
+  }
+
+  // ---- while the backup runs
+
+  @Test
+  @Integration
+  void move_waitsUntilTheBackupHasEnded() throws Exception {
+    List<Hydrion> source = cluster(2);
+    call(source.getFirst(), "SET a 1");
+    backUp(
+        intercepted(
+            source.getFirst().port(),
+            "PSYNC",
+            2,
+            () -> TwoNodes.startMove("a", source.getLast(), source.getFirst())));
+    assertThat(output()).doesNotContain("Attempt");
+    soon().until(() -> call(source.getLast(), "CLUSTER MOVES").contains("moves_done:1"));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "GET a")).isEqualTo("1");
+  }
+
+  @Test
+  @Integration
+  void failover_ofTheNodeThatWasNamed_isSurvived() throws Exception {
+    LocalQuorum quorum = new LocalQuorum();
+    List<Hydrion> source = cluster(quorum, 2);
+    Hydrion old = source.getFirst();
+    Hydrion replica = join(quorum);
+    call(old, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + call(old, "CLUSTER MYID"));
+    soon().until(() -> direct(replica.port(), "DBSIZE").equals("1"));
+    Runnable failOver =
+        () -> {
+          old.close();
+          direct(replica.port(), "CLUSTER FAILOVER FORCE"); // unless it was handed over
+          soon().until(() -> direct(replica.port(), "SET b 2").equals("OK"));
+        };
+    backUp(intercepted(old.port(), "PSYNC", 1, failOver));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "GET b")).isEqualTo("2");
+  }
+
+  @Test
+  @Integration
+  void primaryThatFreezes_isLeftOnceItHasBeenReplaced() throws Exception {
+    LocalQuorum quorum = new LocalQuorum();
+    Hydrion old = cluster(quorum, 2).getFirst();
+    Hydrion replica = join(quorum);
+    call(old, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + call(old, "CLUSTER MYID"));
+    soon().until(() -> direct(replica.port(), "DBSIZE").equals("1"));
+    AtomicBoolean isFrozen = new AtomicBoolean();
+    Network network =
+        intercepting(
+            (port, text) -> {
+              if (text.contains("PSYNC") && !isFrozen.getAndSet(true)) {
+                quorum.propose(new TopologyChange.Failed(call(old, "CLUSTER MYID"), true)).join();
+                quorum
+                    .propose(new TopologyChange.Promote(call(replica, "CLUSTER MYID"), true, 0))
+                    .join();
+                soon().until(() -> direct(replica.port(), "SET b 2").equals("OK"));
+              }
+              return !isFrozen.get() || port != old.port();
+            });
+
+    backUp(new Deployment(network, "127.0.0.1", old.port(), null, null));
+
+    assertThat(output()).contains(old.port() + ": it does not answer, and has been replaced");
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "GET b")).isEqualTo("2");
+  }
+
+  @Test
+  void serverWithAFullDisk_getsABackup() throws Exception {
+    FullDisk disk = new FullDisk();
+    Hydrion source = server(disk);
+    fill(source);
+    disk.setRoom(0);
+    assertSucceeds(backup(source.port(), "--attempts", "1"));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(content(target)).isEqualTo(content(source));
+  }
+
+  @Test
+  void slotsThatAreOpenOrDown_getNoBackup() throws Exception {
+    List<Hydrion> source = cluster(2);
+    Hydrion first = source.getFirst();
+    call(source.getLast(), "CLUSTER SETSLOT 0 IMPORTING " + call(first, "CLUSTER MYID"));
+    call(first, "CLUSTER SETSLOT 0 MIGRATING " + call(source.getLast(), "CLUSTER MYID"));
+    assertFails(backup(first.port(), "--attempts", "1"), "are moving");
+    call(first, "CLUSTER DELSLOTS 1");
+    assertFails(backup(first.port(), "--attempts", "1"), "does not serve all slots");
+    assertThat(folder()).isEmptyDirectory();
+  }
+
+  @Test
+  void diskThatFailsAtAnyCall_leavesNoBackup() throws Exception {
+    Hydrion source = server();
+    fill(source);
+    Path folder = Path.of("/backup");
+    for (int call = 1; call < 10_000; call++) {
+      SimulatedDisk disk = new SimulatedDisk(new Random(1));
+      disk.failAfter(call, "No space left on device");
+      try {
+        new Backup(deployment(source.port()), disk, disk, folder, false, progress()).run(10);
+      } catch (IOException e) {
+        assertThat(e).hasMessageContaining("No space left on device");
+        assertThat(disk.list(folder)).isEmpty();
+        continue;
+      }
+      assertThat(disk.lastFailed()).isEmpty();
+      assertThat(call).isGreaterThan(5);
+      var unused = new Restore(disk.afterPowerCut(), null, folder, progress());
+      break;
+    }
+    assertThat(output()).contains("is intact").doesNotContain("Attempt");
+  }
+
+  // ---- what a restore refuses
+
+  @Test
+  void damagedOrPartialBackup_changesNothing() throws Exception {
+    Hydrion source = server();
+    fill(source);
+    assertSucceeds(backup(source.port()));
+    assertFails(backup(source.port()), "is not empty");
+    Hydrion target = server();
+    for (String name : List.of("shard-0.rdb", "users.acl", "manifest.json")) {
+      Path file = folder().resolve(name);
+      byte[] whole = Files.readAllBytes(file);
+      byte[] changed = whole.clone();
+      changed[0] ^= 1;
+      for (byte[] damaged : List.of(changed, Arrays.copyOf(whole, whole.length / 2), Bytes.EMPTY)) {
+        Files.write(file, damaged);
+        assertFails(restore(target.port()), name + " is damaged");
+      }
+      Files.delete(file);
+      assertFails(restore(target.port(), "--check"), name);
+      Files.write(file, whole);
+    }
+    Path manifest = folder().resolve("manifest.json");
+    String text = Files.readString(manifest);
+    for (List<String> edit :
+        List.of(
+            List.of("0-16383", "0-16382", "does not list each slot"),
+            List.of("\"keys\" : 7", "\"keys\" : 8", "does not have what"),
+            List.of("\"format\" : 1", "\"format\" : 2", "newer version"),
+            List.of("\"users.acl", "\"../users.acl", "outside"))) {
+      Files.writeString(manifest, text.replace(edit.get(0), edit.get(1)));
+      assertFails(restore(target.port()), edit.get(2));
+    }
+    Files.writeString(manifest, text);
+    assertSucceeds(restore(target.port())); // so it was still empty
+  }
+
+  @Test
+  void targetWithData_orWithoutTheDatabase_isRefused() throws Exception {
+    Hydrion source = server();
+    Stream.of("SET a 1", "SELECT 1", "SET a 2").forEach(command -> call(source, command));
+    assertSucceeds(backup(source.port()));
+    assertFails(restore(source.port()), "has keys");
+
+    List<Hydrion> cluster = cluster(2);
+    Hydrion first = cluster.getFirst();
+    assertFails(restore(first.port()), "there are keys in database 1");
+    assertThat(call(first, "DBSIZE")).isEqualTo("0");
+    call(first, "EVENT.APPEND a data");
+    assertFails(restore(first.port()), "has events");
+    first.client().call("FUNCTION", "LOAD", LIBRARY);
+    assertFails(restore(first.port()), "has functions");
+  }
+
+  @Test
+  void clientsOfTheTarget_areNeitherOverwrittenNorUnnoticed() throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    source.client().call("FUNCTION", "LOAD", LIBRARY);
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server();
+    assertThatThrownBy(
+            () ->
+                restoreInto(
+                    intercepted(target.port(), "RESTORE", 1, () -> call(target, "SET a own"))))
+        .hasMessageContaining("BUSYKEY");
+    assertThat(call(target, "GETDEL a")).isEqualTo("own");
+    assertThatThrownBy(
+            () ->
+                restoreInto(intercepted(target.port(), "LOAD", 1, () -> call(target, "FLUSHALL"))))
+        .hasMessageContaining("the target has 0 keys");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"\nRESTORE", "EVENT.RESTORE"})
+  void slotThatMovesInTheTarget_getsItsData(String command) throws Exception {
+    Hydrion source = server();
+    fill(source);
+    assertSucceeds(backup(source.port()));
+    List<Hydrion> target = cluster(2);
+    restoreInto(
+        intercepted(
+            target.getFirst().port(),
+            command,
+            1,
+            () -> move("a", target.getLast(), target.getFirst())));
+    assertThat(content(target.getFirst())).isEqualTo(content(source));
+  }
+
+  @Test
+  void targetThatIsTooSmall_losesNoKeySilently() throws Exception {
+    Hydrion source = server();
+    for (int i = 0; i < 400; i++) {
+      call(source, "SET key" + i + " " + "x".repeat(20_000));
+    }
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("maxmemory", "4mb");
+    assertFails(restore(target.port()), "OOM");
+    call(target, "FLUSHALL");
+    call(target, "CONFIG SET maxmemory-policy allkeys-lru");
+    assertFails(restore(target.port()), "raise its maxmemory");
+    call(target, "FLUSHALL");
+    assertSucceeds(restore(target.port(), "--allow-eviction"));
+    assertThat(output()).contains("The target has evicted");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"noeviction", "allkeys-lru"})
+  void fullServer_comesBackWithTheSameMaxmemory(String policy) throws Exception {
+    Hydrion source = server("maxmemory", "4mb", "maxmemory-policy", "allkeys-lru");
+    for (int i = 0; i < 5000; i++) {
+      source.client().set("key" + i, "x".repeat(1000));
+    }
+    call(source, "CONFIG SET maxmemory 0");
+    call(source, "SETRANGE last 200000 x"); // the last write may go beyond the limit
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("maxmemory", "4mb", "maxmemory-policy", policy);
+    assertSucceeds(restore(target.port()));
+    assertThat(output()).contains("is full");
+    long keys = Long.parseLong(call(source, "DBSIZE"));
+    assertThat(output()).contains("Restored " + keys + " keys");
+    if (policy.equals("noeviction")) {
+      assertThat(call(target, "DBSIZE")).asLong().isEqualTo(keys);
+      await().untilAsserted(() -> assertThat(direct(target.port(), "SET k v")).contains("OOM"));
+    } else { // the margin ends with the tool's connection
+      await()
+          .untilAsserted(
+              () -> assertThat(call(target, "DBSIZE")).asLong().isBetween(keys * 9 / 10, keys - 1));
+    }
+  }
+
+  @Test
+  void longestString_comesBack_althoughItsPayloadIsLonger() throws Exception {
+    Hydrion source = server("rdbcompression", "no");
+    call(source, "SETRANGE k 1048575 x");
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server("proto-max-bulk-len", "1mb");
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "STRLEN k")).isEqualTo("1048576");
+  }
+
+  @Test
+  void bytesThatAreNoEvents_areRefused() throws Exception {
+    assertThat(direct(server().port(), "EVENT.RESTORE nonsense"))
+        .isEqualTo("ERR no record of an event at byte 0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"~app:*", "%R~*"})
+  void restoringEvents_needsTheRightToWriteAllKeys(String keys) throws Exception {
+    Hydrion server = server();
+    call(server, "ACL SETUSER default resetkeys " + keys);
+    assertThat(direct(server.port(), "EVENT.RESTORE nonsense")).startsWith("NOPERM");
+  }
+
+  // ---- secrets
+
+  @Test
+  void usersOfTheTarget_areReplacedOnlyOnRequest() throws Exception {
+    Hydrion source = server("requirepass", "old");
+    assertFails(backup(source.port(), "--password", "wrong"), "WRONGPASS");
+    assertSucceeds(backup(source.port(), "--password", "old"));
+    Hydrion target = server("requirepass", "new");
+    assertSucceeds(restore(target.port(), "--password", "new"));
+    assertThat(output())
+        .contains("keep the target's own rules, without --users replace: [default]");
+    assertSucceeds(restore(target.port(), "--password", "new", "--users", "replace"));
+    assertThat(direct(target.port(), "AUTH old")).isEqualTo("OK");
+    assertThat(direct(target.port(), "AUTH new")).startsWith("WRONGPASS");
+  }
+
+  @Test
+  @Integration
+  void encryptedServer_getsAnEncryptedBackupOverTls() throws Exception {
+    String key = TestKeys.write(directory.resolve("key"), 1).toString();
+    String other = TestKeys.write(directory.resolve("other"), 2).toString();
+    Map<String, String> files = new Certificates(directory).directives("server");
+    String certificate = requireNonNull(files.get("tls-cert-file"));
+    String privateKey = requireNonNull(files.get("tls-key-file"));
+    int port = RealRedis.freePort();
+    Hydrion source =
+        server(
+            "encryption-key-file", key,
+            "tls-port", "" + port,
+            "tls-cert-file", certificate,
+            "tls-key-file", privateKey,
+            "tls-ca-cert-file", certificate);
+    fill(source);
+    assertFails(backup(source.port()), "--plaintext");
+    assertFails(backup(port, "--tls", "--key-file", key), "cannot connect");
+    assertSucceeds(
+        backup(
+            port,
+            "--tls",
+            "--cacert",
+            certificate,
+            "--cert",
+            certificate,
+            "--key",
+            privateKey,
+            "--key-file",
+            key));
+    for (String name : List.of("shard-0.rdb", "users.acl")) {
+      assertThat(Bytes.string(Files.readAllBytes(folder().resolve(name)))).doesNotContain("reader");
+    }
+    Hydrion target = server();
+    assertFails(restore(target.port()), "--key-file");
+    assertFails(restore(target.port(), "--key-file", other), "key");
+    assertSucceeds(restore(target.port(), "--key-file", key));
+    assertThat(content(target)).isEqualTo(content(source));
+  }
+
+  @Test
+  @Integration
+  void commandsOfTheDocumentation_work() throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Files.createDirectory(directory.resolve("backups"));
+    Files.createDirectory(directory.resolve("keys"));
+    List<String> commands =
+        Files.readAllLines(Path.of("docs/operations.md")).stream()
+            .filter(
+                line ->
+                    line.matches(
+                        "(./hydrion (backup|restore|import|keygen)|redis-cli -h \\S+ info) .*"))
+            .map(line -> line.replaceAll(" +#.*", ""))
+            .toList();
+    assertThat(commands).hasSizeGreaterThanOrEqualTo(10);
+    for (String command : commands) {
+      if (command.startsWith("redis-cli")) {
+        assertThat(direct(source.port(), command.split(" ", 4)[3])).startsWith("# ");
+        continue;
+      }
+      Hydrion target = command.contains("10.0.1.1") ? server() : source;
+      List<String> words =
+          Stream.of(
+                  command
+                      .replace("--host 10.0.0.1", "--port " + source.port())
+                      .replace("--host 10.0.1.1", "--port " + target.port())
+                      .replace("10.0.2.1:6379", "127.0.0.1:" + source.port())
+                      .split(" "))
+              .map(word -> word.startsWith("/") ? directory + word : word)
+              .toList();
+      byte[] typed = Bytes.of(command.contains("--idle-seconds") ? "" : "\n");
+      Tool tool =
+          switch (words.get(1)) {
+            case "backup" -> new BackupTool(out);
+            case "restore" -> new RestoreTool(out);
+            case "import" -> new ImportTool(out, new ByteArrayInputStream(typed));
+            default -> new Keygen(out);
+          };
+      assertSucceeds(tool.run(words.subList(2, words.size())));
+      assertThat(call(target, "GET a")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void stores_comeBackWithTheirNumbers_andGiveNoKeyATtl() throws IOException {
+    Hydrion source = server();
+    for (String store :
+        List.of(
+            "gone",
+            "pages MAXMEMORY 5mb TTL 100",
+            "logins POLICY session",
+            "empty",
+            "cold MAXMEMORY 8mb ENGINE disk PERSIST no")) {
+      call(source, "STORE.CREATE " + store);
+    }
+    call(source, "STORE.DROP gone");
+    call(source, "STORE.ALTER default TTL 50");
+    call(source, "ACL SETUSER tenant on nopass +@all ~* db=pages");
+    List<String> stores = List.of("default", "pages", "logins", "cold");
+    for (String store : stores) {
+      inStore(source, store, "SET k " + store);
+      inStore(source, store, "PERSIST k");
+    }
+    for (int i = 0; i < 200; i++) {
+      inStore(source, "cold", "SETRANGE large" + i + " 100000 x");
+    }
+    assertSucceeds(backup(source.port()));
+
+    assertFails(
+        restore(server("store", "pages").port()),
+        "the store 'pages' must be database 17, but the target has the store 'pages' as database"
+            + " 16");
+    Hydrion taken = server("store", "mine number 18");
+    assertFails(restore(taken.port()), "the target has the store 'mine' as database 18");
+    assertThat(call(taken, "STORE.LIST")).isEqualTo("[default, 0, mine, 18]");
+
+    Hydrion target = server("store", "pages number 17 ttl 1");
+    assertSucceeds(restore(target.port()));
+    assertThat(inStore(target, "cold", "DBSIZE")).isEqualTo("201");
+    assertThat(output()).contains("store 'pages' gets the options of the source");
+    for (String command : List.of("STORE.LIST", "ACL LIST")) {
+      assertThat(call(target, command)).isEqualTo(call(source, command));
+    }
+    for (String store : stores) {
+      assertThat(call(target, "STORE.INFO " + store))
+          .startsWith(call(source, "STORE.INFO " + store).split("keys, ", -1)[0]);
+      assertThat(inStore(target, store, "GET k")).isEqualTo(store);
+      assertThat(inStore(target, store, "TTL k")).isEqualTo("-1");
+    }
+  }
+
+  @Test
+  void storesOfACluster_comeBackInAnother_andInASingleServer() throws IOException {
+    Hydrion source = cluster(2).getFirst();
+    fillStores(source);
+    List<String> content = storesOf(source);
+    assertThat(content).contains("59", "brief59", "\0cold59");
+    assertSucceeds(backup(source.port()));
+    for (Hydrion target : List.of(cluster(3).getLast(), server())) {
+      assertSucceeds(restore(target.port()));
+      assertThat(storesOf(target)).isEqualTo(content);
+    }
+  }
+
+  @Test
+  void storeThatIsTooSmall_evictsOnlyWithPermission() throws IOException {
+    Hydrion source = server();
+    for (int i = 0; i < 30; i++) {
+      inStore(source, "3", "SETRANGE k" + i + " 100000 x");
+    }
+    assertSucceeds(backup(source.port()));
+    String small = "small number 3 maxmemory 1mb ttl 9 policy ";
+    assertFails(restore(server("store", small + "fifo").port()), "say --allow-eviction");
+    assertSucceeds(restore(server("store", small + "fifo").port(), "--allow-eviction"));
+    assertThat(output()).contains("The store 'small' is full, and evicts keys.");
+    String[] cold = {"store", small + "fifo engine disk maxdisk 1mb"};
+    assertFails(restore(server(cold).port()), "say --allow-eviction");
+    assertSucceeds(restore(server(cold).port(), "--allow-eviction"));
+    Hydrion queue = server("store", small + "noeviction");
+    assertSucceeds(restore(queue.port()));
+    assertThat(call(queue, "STORE.INFO small"))
+        .contains("maxmemory, 1048576", "ttl, 9,", "keys, 30, expires, 0");
+  }
+
+  @Test
+  void reimport_putsNoKeyIntoAnotherStoreWithTheSameNumber() throws IOException {
+    Hydrion source = server("store", "mine");
+    inStore(source, "mine", "SET k v");
+    assertSucceeds(backup(source.port()));
+    Path file = folder().resolve("shard-0.rdb");
+    Hydrion other = server("store", "theirs");
+    Reimport reimport = new Reimport("*", false);
+    reimport.run(new FileDisk(), file, deployment(other.port()));
+    assertThat(reimport.summary()).endsWith("Keys of stores that the cluster lacks: 1.");
+    assertThat(inStore(other, "theirs", "DBSIZE")).isEqualTo("0");
+    inStore(source, "mine", "DEL k");
+    new Reimport("*", false).run(new FileDisk(), file, deployment(source.port()));
+    assertThat(inStore(source, "mine", "GET k")).isEqualTo("v");
+  }
+}

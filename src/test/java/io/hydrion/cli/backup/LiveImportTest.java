@@ -1,0 +1,344 @@
+package io.hydrion.cli.backup;
+
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
+import io.hydrion.testing.RealRedis;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import redis.clients.jedis.Jedis;
+
+/** Imports from real servers where they are installed, and else only from Hydrion. */
+class LiveImportTest extends Deployments {
+  private record Running(LiveImport tool, FutureTask<Boolean> result) {
+    void finish() throws Exception {
+      tool.finish();
+      assertThat(result.get(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
+    }
+
+    void assertFailsWith(String why) {
+      assertThatThrownBy(() -> result.get(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+          .hasMessageContaining(why);
+    }
+  }
+
+  /** Starts an import, and waits until it follows. */
+  private Running follow(Deployment source, Hydrion target) {
+    LiveImport tool = new LiveImport(source, deployment(target.port()), progress());
+    started.add(tool);
+    FutureTask<Boolean> result =
+        new FutureTask<>(
+            () -> {
+              tool.run(UserRules.Mode.ADD, 0);
+              return true;
+            });
+    Thread.startVirtualThread(result);
+    soon().until(() -> output().contains("press Enter") || result.isDone());
+    return new Running(tool, result);
+  }
+
+  private int real(Program program, boolean isCluster) throws Exception {
+    int port = RealRedis.freePort();
+    String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
+    arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200"; // a PING moves offsets
+    arguments += " --enable-debug-command yes";
+    if (isCluster) {
+      arguments += " --cluster-enabled yes --cluster-port " + RealRedis.freePort();
+    }
+    started.add(
+        RealRedis.startProgram(
+            program, Files.createTempDirectory(directory, "real"), port, arguments.split(" ")));
+    return port;
+  }
+
+  private static void meet(int port, int other) {
+    String bus = direct(other, "CONFIG GET cluster-port").replaceAll("\\D", "");
+    direct(port, "CLUSTER MEET 127.0.0.1 " + other + " " + bus);
+  }
+
+  private static void run(int port, String... commands) {
+    for (String command : commands) {
+      assertThat(direct(port, command))
+          .as(command)
+          .doesNotContainPattern("^(ERR|MOVED|CLUSTERDOWN)");
+    }
+  }
+
+  private static void loadLibrary(int port) {
+    try (Jedis client = new Jedis("127.0.0.1", port, 60_000)) {
+      client.functionLoad(LIBRARY);
+    }
+  }
+
+  private static void writeAllTypes(int port, String prefix) {
+    Stream.of(
+            "SET %stext 1 EX 10000",
+            "INCRBYFLOAT %stext 1.5",
+            "RPUSH %slist a b c",
+            "LMPOP 1 %slist LEFT",
+            "SADD %sset 1 2 3",
+            "SPOP %sset",
+            "ZADD %sscores 1.5 a -0 b",
+            "HSET %shash f 1",
+            "PFADD %svisitors a b c",
+            "PFCOUNT %svisitors",
+            "BITOP NOT %1$sbits %1$stext",
+            "RENAME %1$sbits %1$srenamed",
+            "XADD %slog * f v",
+            "XGROUP CREATE %slog readers 0",
+            "XREADGROUP GROUP readers first STREAMS %slog >",
+            "EVAL redis.call('incr',KEYS[1])redis.call('incr',KEYS[1]) 1 %scount",
+            "PUBLISH %snews hello")
+        .forEach(command -> run(port, command.formatted(prefix)));
+  }
+
+  @Integration
+  @ParameterizedTest
+  @EnumSource(names = {"REDIS_SERVER", "VALKEY_SERVER"})
+  void cluster_isFollowedThroughAFailover(Program program) throws Exception {
+    int first = real(program, true);
+    int second = real(program, true);
+    int replica = real(program, true);
+    run(first, "CLUSTER SET-CONFIG-EPOCH 1", "CLUSTER ADDSLOTSRANGE 0 8191");
+    run(second, "CLUSTER SET-CONFIG-EPOCH 2", "CLUSTER ADDSLOTSRANGE 8192 16383");
+    meet(first, second);
+    meet(first, replica);
+    meet(second, replica);
+    String id = direct(first, "CLUSTER MYID");
+    soon().until(() -> direct(replica, "CLUSTER REPLICATE " + id).equals("OK"));
+    for (int port : List.of(first, second, replica)) {
+      soon().until(() -> direct(port, "CLUSTER INFO").contains("cluster_state:ok"));
+      soon().until(() -> direct(port, "CLUSTER NODES").contains("slave " + id));
+      run(port, "ACL SETUSER reader on >secret ~* +get");
+    }
+    soon().until(() -> direct(replica, "INFO replication").contains("master_link_status:up"));
+    writeAllTypes(first, "{b}old");
+    writeAllTypes(second, "{a}old");
+    loadLibrary(first);
+    List<Hydrion> nodes = cluster(3);
+    Hydrion target = nodes.getFirst();
+    Running running = follow(deployment(first), target);
+
+    loadLibrary(second);
+    run(second, "FLUSHALL");
+    writeAllTypes(first, "{b}new");
+    soon().until(() -> call(target, "EXISTS {b}newcount").equals("1"));
+    move("b", target, nodes.getLast());
+    run(first, "INCR {b}newcount", "CLIENT PAUSE 60000 WRITE");
+    String offset = direct(first, "ROLE").split(", ", -1)[1];
+    soon().until(() -> direct(replica, "ROLE").endsWith(offset + "]"));
+    run(replica, "CLUSTER FAILOVER TAKEOVER");
+    soon().until(() -> direct(first, "ROLE").startsWith("[slave"));
+    run(first, "CLIENT UNPAUSE");
+    run(replica, "INCR {b}newcount");
+    writeAllTypes(second, "{a}new");
+    running.finish();
+
+    assertThat(call(target, "MGET {b}oldcount {b}newcount {a}oldcount {a}newcount"))
+        .isEqualTo("[2, 4, null, 2]");
+    assertThat(call(target, "FCALL one 1 a")).isEqualTo("1");
+    assertThat(call(target, "ACL USERS")).contains("reader");
+    assertThat(output())
+        .contains("Resumed", "all 27 keys are the same")
+        .doesNotContain("own rules");
+    for (Hydrion node : nodes) {
+      assertThat(direct(node.port(), "CONFIG GET import-mode")).isEqualTo("[import-mode, no]");
+    }
+  }
+
+  @Test
+  @Integration
+  void singleServer_isSpreadOverACluster() throws Exception {
+    int source = real(Program.REDIS_SERVER, false);
+    run(source, "CONFIG SET repl-diskless-sync no", "SET before 1");
+    Hydrion target = cluster(2).getFirst();
+    Running running = follow(deployment(source), target);
+    run(source, "FLUSHDB", "MSET a 1 b 2 c 3 d 4", "DEL c d");
+    running.finish();
+    assertThat(call(target, "MGET before a b c d")).isEqualTo("[null, 1, 2, null, null]");
+
+    printed.reset();
+    call(target, "FLUSHALL");
+    running = follow(deployment(source), target);
+    run(source, "RENAME a b");
+    running.assertFailsWith("CROSSSLOT");
+  }
+
+  @Test
+  void jsonDocuments_areSpreadOverACluster() throws Exception {
+    Hydrion source = server();
+    call(source, "JSON.SET a $ [1]");
+    Hydrion target = cluster(2).getFirst();
+    Running running = follow(deployment(source.port()), target);
+    call(source, "JSON.MSET a $[0] 2 b $ 3");
+    running.finish();
+    assertThat(call(target, "JSON.MGET a b .")).isEqualTo("[[2], 3]");
+  }
+
+  @Test
+  void brokenConnection_isResumedInItsDatabase() throws Exception {
+    Hydrion source = server();
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    Stream.of("SELECT 2", "INCR count", "CLIENT KILL TYPE replica", "INCR count", "SWAPDB 2 0")
+        .forEach(command -> call(source, command));
+    running.finish();
+    assertThat(call(target, "GET count")).isEqualTo("2");
+  }
+
+  @Test
+  @Integration
+  void idleConnectionToTheTarget_isReplacedWhenItBreaks() throws Exception {
+    int source = real(Program.REDIS_SERVER, false);
+    run(source, "SET a 1");
+    Hydrion target = server();
+    Running running = follow(deployment(source), target);
+    run(target.port(), "CLIENT KILL TYPE normal");
+    run(source, "DEBUG REPLICATE PING", "INCR a");
+    running.finish();
+    assertThat(direct(target.port(), "GET a")).isEqualTo("2");
+  }
+
+  @Test
+  void sourceThatHasLostItsHistory_doesNotWipeTheTarget() throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    call(source, "DEBUG CHANGE-REPL-ID");
+    call(source, "CLIENT KILL TYPE replica");
+    running.assertFailsWith("the source cannot continue");
+    assertThat(call(target, "GET a")).isEqualTo("1");
+    assertThat(direct(target.port(), "CONFIG GET import-mode")).isEqualTo("[import-mode, no]");
+  }
+
+  @Test
+  void keysExpire_onlyWhenTheSourceSaysSo() throws Exception {
+    Hydrion source = server("import-mode", "yes"); // to it, as to a slow clock, they have not
+    call(source, "CLIENT IMPORT-SOURCE ON");
+    call(source, "SET a 1 PXAT 1000");
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    call(source, "PERSIST a");
+    running.finish();
+    assertThat(call(target, "GET a")).isEqualTo("1");
+  }
+
+  @Test
+  void slotsOfTheSourceThatMove_endIt() throws Exception {
+    List<Hydrion> source = cluster(2);
+    call(source.getFirst(), "SET a 1");
+    Running running = follow(deployment(source.getFirst().port()), server());
+    move("a", source.getLast(), source.getFirst());
+    running.assertFailsWith("slots of the source are moving");
+  }
+
+  @Test
+  void verification_findsEachKindOfDifference() throws Exception {
+    Hydrion source = server();
+    writeAllTypes(source.port(), "");
+    run(source.port(), "SET missing 1");
+    loadLibrary(source.port());
+    Hydrion target = server();
+    Running running = follow(deployment(source.port()), target);
+    run(
+        target.port(),
+        "DEL missing",
+        "SET extra 1",
+        "PERSIST text",
+        "LMOVE list list LEFT RIGHT",
+        "SADD set 4",
+        "ZINCRBY scores 1 a",
+        "HEXPIRE hash 10000 FIELDS 1 f",
+        "XGROUP SETID log readers 0",
+        "INCR count",
+        "FUNCTION FLUSH");
+    running.tool.finish();
+    running.assertFailsWith("found 10 differences");
+    assertThat(output()).contains("Differs: the key extra in database 0");
+  }
+
+  @Test
+  void writesDuringTheVerification_keepItFollowing() throws Exception {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Hydrion target = server();
+    Running running =
+        follow(intercepted(source.port(), "SCAN", 1, () -> call(source, "INCR a")), target);
+    running.tool.finish();
+    soon().until(() -> output().contains("Clients still write"));
+    call(source, "INCR a");
+    running.finish();
+    assertThat(call(target, "GET a")).isEqualTo("3");
+  }
+
+  @Test
+  void targetThatIsFullOrHasKeys_endsIt() throws Exception {
+    Hydrion source = server();
+    for (int i = 0; i < 400; i++) {
+      call(source, "SET key" + i + " " + "x".repeat(20_000));
+    }
+    Hydrion target = server("maxmemory", "4mb", "maxmemory-policy", "allkeys-lru");
+    follow(deployment(source.port()), target).assertFailsWith("OOM");
+    follow(deployment(source.port()), target).assertFailsWith("must be empty");
+    follow(deployment(target.port()), target).assertFailsWith("the source is the target");
+  }
+
+  @Test
+  void storesOfACluster_areCopiedToAnother_andSoAreTheirChanges() throws Exception {
+    Hydrion source = cluster(2).getFirst();
+    fillStores(source);
+    Hydrion target = cluster(3).getLast();
+    Running running = follow(deployment(source.port()), target);
+    for (String store : List.of("gone", "again")) {
+      call(source, "STORE.CREATE " + store);
+      List.of("a", "b").forEach(key -> inStore(source, store, "SET " + key + " old"));
+      call(source, "STORE.DROP " + store);
+    }
+    call(source, "STORE.CREATE again");
+    call(source, "STORE.ALTER brief TTL 70");
+    List.of("a", "b").forEach(key -> inStore(source, "again", "APPEND " + key + " new"));
+    running.finish();
+    assertThat(storesOf(target)).isEqualTo(storesOf(source));
+    assertThat(inStore(target, "again", "MGET a b")).isEqualTo("[new, new]");
+  }
+
+  @Test
+  void stores_areCopied_andSoAreTheirChanges() throws Exception {
+    Hydrion source = server("store", "early ttl 100");
+    Hydrion target = server();
+    try (Jedis client = new Jedis("127.0.0.1", source.port(), 60_000)) {
+      client.select(16);
+      client.set("lasting", "v");
+      client.persist("lasting");
+      Running running = follow(deployment(source.port()), target);
+      client.set("brief", "v");
+      run(
+          source.port(),
+          "STORE.CREATE gone",
+          "STORE.CREATE late MAXMEMORY 5mb",
+          "STORE.ALTER late TTL 70",
+          "STORE.ALTER default TTL 60");
+      client.select(17);
+      client.set("k", "v");
+      client.select(18);
+      client.set("k", "v");
+      run(source.port(), "STORE.DROP gone");
+      running.finish();
+    }
+    assertThat(call(target, "STORE.LIST")).isEqualTo("[default, 0, early, 16, late, 18]");
+    assertThat(call(target, "STORE.INFO early")).contains("ttl, 100,", "keys, 2, expires, 1");
+    assertThat(call(target, "STORE.INFO late")).contains("5242880", "ttl, 70,", "keys, 1,");
+    assertThat(call(target, "STORE.INFO default")).contains("ttl, 60,");
+  }
+}

@@ -1,0 +1,358 @@
+package io.hydrion.module.event.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import com.google.protobuf.DynamicMessage;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.proto.EventMessages;
+import io.hydrion.module.event.proto.Proto;
+import io.hydrion.module.event.segment.EventRecord;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.net.SocketAddress;
+import io.vertx.grpc.client.GrpcClient;
+import io.vertx.grpc.client.GrpcClientOptions;
+import io.vertx.grpc.client.GrpcClientRequest;
+import io.vertx.grpc.client.GrpcClientResponse;
+import io.vertx.grpc.common.GrpcMessageDecoder;
+import io.vertx.grpc.common.GrpcMessageEncoder;
+import io.vertx.grpc.common.ServiceMethod;
+import io.vertx.grpc.common.ServiceName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The rows of HydraDB, by gRPC. */
+@Timeout(180)
+class HydraDbGrpcTest {
+  private static final int WAIT_SECONDS = 60;
+
+  private final HttpServerFixture http = new HttpServerFixture();
+  private final Vertx vertx = Vertx.vertx();
+  private final GrpcClient client =
+      GrpcClient.client(vertx, new GrpcClientOptions().setMaxMessageSize(4 << 20));
+  private final ServiceDescriptor service = EventMessages.service();
+
+  @AfterEach
+  void close() {
+    await(client.close());
+    await(vertx.close());
+    http.close();
+  }
+
+  private static <T> T await(Future<T> future) {
+    return future
+        .toCompletionStage()
+        .toCompletableFuture()
+        .orTimeout(WAIT_SECONDS, TimeUnit.SECONDS)
+        .join();
+  }
+
+  private static Object field(DynamicMessage message, String name) {
+    return message.getField(message.getDescriptorForType().findFieldByName(name));
+  }
+
+  /**
+   * Calls a method with a request of these fields.
+   *
+   * @param events gets each message
+   */
+  private Future<GrpcClientResponse<DynamicMessage, DynamicMessage>> begin(
+      Consumer<Object> events, String name, Object... fields) {
+    Descriptor input = service.findMethodByName(name).getInputType();
+    return open(name)
+        .compose(request -> request.send(message(input, fields)))
+        .onSuccess(response -> response.handler(events::accept));
+  }
+
+  private Future<GrpcClientRequest<DynamicMessage, DynamicMessage>> open(String name) {
+    MethodDescriptor method = service.findMethodByName(name);
+    return client.request(
+        server(),
+        ServiceMethod.client(
+            ServiceName.create(service.getFullName()),
+            name,
+            GrpcMessageEncoder.encoder(),
+            GrpcMessageDecoder.decoder(DynamicMessage.getDefaultInstance(method.getOutputType()))));
+  }
+
+  private SocketAddress server() {
+    return SocketAddress.inetSocketAddress(http.server.httpPort(), "127.0.0.1");
+  }
+
+  /** All messages of a call that ends, its status, and the text of that if there is one. */
+  private List<Object> call(String name, Object... fields) {
+    List<Object> all = new ArrayList<>();
+    var response =
+        await(
+            begin(all::add, name, fields)
+                .compose(began -> began.end().transform(ended -> Future.succeededFuture(began))));
+    all.add(response.status().name());
+    if (response.statusMessage() != null) {
+      all.add(response.statusMessage());
+    }
+    return all;
+  }
+
+  private String append(String stream, String id, Object... more) {
+    Object[] fields = new Object[6 + more.length];
+    System.arraycopy(
+        new Object[] {"stream_id", stream, "event_id", id, "data", ByteString.copyFromUtf8(id)},
+        0,
+        fields,
+        0,
+        6);
+    System.arraycopy(more, 0, fields, 6, more.length);
+    List<Object> reply = call("Append", fields);
+    return reply.getFirst() instanceof DynamicMessage place
+        ? field(place, "position") + " " + field(place, "version")
+        : reply.getFirst().toString() + " " + reply.getLast();
+  }
+
+  private static String text(Object event) {
+    DynamicMessage message = (DynamicMessage) event;
+    return field(message, "position")
+        + " "
+        + field(message, "stream_id")
+        + "/"
+        + field(message, "version")
+        + " "
+        + ((ByteString) field(message, "data")).toStringUtf8();
+  }
+
+  @Test
+  void append_andItsErrors() {
+    assertThat(append("a", "1", "expected_version", -2L)).isEqualTo("NOT_FOUND stream not found");
+    assertThat(append("a", "1", "expected_version", 0L)).isEqualTo("0 0");
+    assertThat(append("a", "1", "expected_version", 0L)).isEqualTo("0 0");
+    assertThat(append("a", "2", "expected_version", 0L))
+        .isEqualTo("ALREADY_EXISTS stream already exists, the current version is 1");
+    assertThat(append("a", "2", "expected_version", 7L))
+        .isEqualTo("FAILED_PRECONDITION wrong expected version, the current version is 1");
+    assertThat(append("a", "2")).isEqualTo("1 1");
+    assertThat(append("", "2")).startsWith("INVALID_ARGUMENT ");
+  }
+
+  @Test
+  void appendMany_respondsToEachBatch_inOrder() throws Exception {
+    BlockingQueue<String> responses = new LinkedBlockingQueue<>();
+    var request = await(open("AppendMany"));
+    request
+        .response()
+        .onSuccess(
+            response -> {
+              response.handler(
+                  results -> responses.add(results.toString().replaceAll("\\s+", " ")));
+              response.endHandler(end -> responses.add("end " + response.status().name()));
+            });
+    MethodDescriptor method = service.findMethodByName("AppendMany");
+    FieldDescriptor events = method.getInputType().findFieldByName("events");
+    for (int i = 0; i < 2; i++) {
+      DynamicMessage.Builder batch = DynamicMessage.newBuilder(method.getInputType());
+      for (String stream : new String[] {"a", "b", ""}) {
+        batch.addRepeatedField(
+            events, message(events.getMessageType(), "stream_id", stream, "expected_version", 0L));
+      }
+      request.write(batch.build());
+    }
+    assertThat(next(responses))
+        .matches("results \\{ \\} results \\{ position: 1 \\} results \\{ refusal: \"INVALID\" .*");
+    assertThat(next(responses))
+        .contains("refusal: \"STREAM_EXISTS\"", "stream already exists", "current_version: 1");
+    request.end();
+    assertThat(next(responses)).isEqualTo("end OK");
+  }
+
+  @Test
+  void append_ofALongEvent_isTaken() {
+    ByteString data = ByteString.copyFrom(new byte[2 << 20]);
+    assertThat(call("Append", "stream_id", "a", "data", data)).last().isEqualTo("OK");
+    assertThat(field((DynamicMessage) call("ReadAll").getFirst(), "data")).isEqualTo(data);
+  }
+
+  @Test
+  void read_streamAndAll() {
+    for (int i = 0; i < 600; i++) {
+      http.server.client().call("EVENT.APPEND", i % 2 == 0 ? "a" : "b", "" + i);
+    }
+    List<Object> all = call("ReadAll", "from_position", 1L);
+    assertThat(all).hasSize(600).last().isEqualTo("OK");
+    assertThat(text(all.getFirst())).isEqualTo("1 b/0 1");
+    List<Object> one = call("ReadStream", "stream_id", "a", "from_version", 298L);
+    assertThat(one.stream().limit(2).map(HydraDbGrpcTest::text))
+        .containsExactly("596 a/298 596", "598 a/299 598");
+    assertThat(one).hasSize(3);
+    assertThat(call("ReadStream", "stream_id", "never"))
+        .containsExactly("NOT_FOUND", "stream not found");
+    assertThat(call("ReadAll", "from_position", -1L)).first().isEqualTo("INVALID_ARGUMENT");
+  }
+
+  @Test
+  void subscribe_catchesUpAndGoesOnLive() throws Exception {
+    append("a", "1");
+    BlockingQueue<String> all = subscribe("SubscribeToAll");
+    BlockingQueue<String> one = subscribe("SubscribeToStream", "stream_id", "b");
+    append("a", "2");
+    append("b", "3");
+    assertThat(next(all)).isEqualTo("0 a/0 1");
+    assertThat(next(all)).isEqualTo("1 a/1 2");
+    assertThat(next(all)).isEqualTo("2 b/0 3");
+    assertThat(next(one)).isEqualTo("2 b/0 3");
+  }
+
+  private BlockingQueue<String> subscribe(String name, Object... fields) {
+    BlockingQueue<String> events = new LinkedBlockingQueue<>();
+    await(begin(event -> events.add(text(event)), name, fields));
+    return events;
+  }
+
+  private static String next(BlockingQueue<String> events) throws InterruptedException {
+    return events.poll(WAIT_SECONDS, TimeUnit.SECONDS);
+  }
+
+  @Test
+  void grpc_wrongMessages_endTheCallWithAStatus() {
+    for (String method : List.of("Append", "AppendMany")) {
+      assertThat(status(method, "identity", new byte[] {10, 63})).isEqualTo("INVALID_ARGUMENT");
+    }
+    byte[] append = {10, 1, 'a'};
+    assertThat(status("Append", "identity", append, append)).isEqualTo("INVALID_ARGUMENT");
+    assertThat(http.get("/all")).isEqualTo("200 ");
+    assertThat(status("Append", "gzip", append)).isEqualTo("OK");
+    assertThat(status("Append", "gzip", new byte[20 << 20])).isEqualTo("RESOURCE_EXHAUSTED");
+    byte[] tooMany = Bytes.of("\n\0".repeat(EventMessages.EVENTS_MAX + 1));
+    assertThat(status("AppendMany", "identity", tooMany)).isEqualTo("INVALID_ARGUMENT");
+  }
+
+  @Test
+  void grpc_messagesWithoutData_areShort() {
+    String longest = "e".repeat(EventRecord.TEXT_MAX);
+    for (String encoding : List.of("identity", "gzip")) {
+      assertThat(status("ReadStream", encoding, read(longest))).isEqualTo("NOT_FOUND");
+      assertThat(status("ReadStream", encoding, read(longest + "e"))).isEqualTo("INVALID_ARGUMENT");
+      assertThat(status("ReadStream", encoding, read(longest + longest)))
+          .isEqualTo("RESOURCE_EXHAUSTED");
+    }
+  }
+
+  private static byte[] read(String stream) {
+    return Proto.ReadStreamRequest.newBuilder().setStreamId(stream).build().toByteArray();
+  }
+
+  @Test
+  void grpc_compressedBatches_keepTheirOrder() {
+    byte[][] batches = new byte[40][];
+    for (int i = 0; i < batches.length; i++) {
+      NewEvent event = new NewEvent("", "", new byte[i % 3 == 0 ? 1 << 20 : 1]);
+      batches[i] =
+          Proto.AppendBatch.newBuilder()
+              .addEvents(EventMessages.of("a", List.of(event), i))
+              .build()
+              .toByteArray();
+    }
+    assertThat(status("AppendMany", "gzip", batches)).isEqualTo("OK");
+    assertThat(call("ReadStream", "stream_id", "a", "from_version", 38L)).hasSize(3).endsWith("OK");
+  }
+
+  /** The status of a call with these messages. */
+  private String status(String method, String encoding, byte[]... messages) {
+    return await(
+            client
+                .request(server())
+                .compose(
+                    request -> {
+                      request.serviceName(ServiceName.create(service.getFullName()));
+                      request.methodName(method).encoding(encoding);
+                      for (byte[] message : messages) {
+                        request.write(Buffer.buffer(message));
+                      }
+                      request.end();
+                      return request.response();
+                    })
+                .compose(response -> response.end().otherwiseEmpty().map(end -> response.status())))
+        .name();
+  }
+
+  @Test
+  void grpc_cancelledSubscriptions_leaveNoSessionBehind() {
+    append("a", "1");
+    long clients = http.info("connected_clients");
+    for (int i = 0; i < 20; i++) {
+      var request = await(open("SubscribeToAll"));
+      Descriptor input = service.findMethodByName("SubscribeToAll").getInputType();
+      await(request.send(message(input)));
+      request.cancel();
+      append("a", "1");
+    }
+    Awaitility.await().until(() -> http.info("connected_clients") < clients + 10);
+  }
+
+  @Test
+  void grpc_health_ownAndStandard() {
+    assertThat(field((DynamicMessage) call("Health").getFirst(), "status")).isEqualTo("ok");
+    assertThat(raw("grpc.health.v1.Health", "Check", new byte[0]).getBytes())
+        .containsExactly(8, 1); // SERVING
+  }
+
+  @Test
+  void grpc_reflection_tellsTheServicesAndTheFile() {
+    byte[] listServices = {0x3a, 0};
+    assertThat(raw("grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", listServices))
+        .asString()
+        .contains("eventstore.EventStore", "grpc.health.v1.Health");
+    String name = "eventstore.EventStore";
+    Buffer fileOfSymbol = Buffer.buffer(new byte[] {0x22, (byte) name.length()}).appendString(name);
+    assertThat(
+            raw(
+                "grpc.reflection.v1.ServerReflection",
+                "ServerReflectionInfo",
+                fileOfSymbol.getBytes()))
+        .asString()
+        .contains("eventstore.proto", "SubscribeToStream", "AppendMany", "expected_version");
+  }
+
+  /** Calls a service that the tests have no messages for. */
+  private Buffer raw(String serviceName, String method, byte[] message) {
+    return await(
+        client
+            .request(server())
+            .compose(
+                request ->
+                    request
+                        .serviceName(ServiceName.create(serviceName))
+                        .methodName(method)
+                        .send(Buffer.buffer(message)))
+            .compose(GrpcClientResponse::last));
+  }
+
+  @Test
+  void access_needsThePassword() {
+    http.server.client().call("CONFIG", "SET", "requirepass", "secret");
+    assertThat(call("Health"))
+        .containsExactly("UNAUTHENTICATED", "WRONGPASS invalid or missing auth token");
+  }
+
+  /** A message of these fields: name, value, name, value. */
+  private static DynamicMessage message(Descriptor type, Object... fields) {
+    DynamicMessage.Builder message = DynamicMessage.newBuilder(type);
+    for (int i = 0; i < fields.length; i += 2) {
+      message.setField(type.findFieldByName((String) fields[i]), fields[i + 1]);
+    }
+    return message.build();
+  }
+}

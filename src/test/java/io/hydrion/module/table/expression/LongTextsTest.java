@@ -1,0 +1,80 @@
+package io.hydrion.module.table.expression;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.util.Bytes;
+import java.util.Locale;
+import java.util.concurrent.CancellationException;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * All rows of a batch may share one long text, so the batch's size bounds no time and no memory.
+ */
+class LongTextsTest {
+  private static final int ROWS = 8;
+  private static final int LENGTH = 1 << 20;
+
+  private static Vector evaluate(String expression, Scratch scratch) {
+    ColumnBuilder texts = new ColumnBuilder(Type.TEXT, MemoryTracker.unlimited());
+    for (int row = 0; row < ROWS; row++) {
+      texts.appendValue(Bytes.utf8("x".repeat(LENGTH)));
+    }
+    Expression e = ExpressionParser.parse(expression, name -> new Expression.Input(0, Type.TEXT));
+    return Evaluator.of(e).evaluate(Batch.of(ROWS, new Vector[] {texts.view()}, scratch));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "SPLIT_PART(s, 'y', 2)",
+        "SPLIT_PART('y', s, 2)",
+        "RIGHT(s, 1)",
+        "REPLACE(s, 'x', '')",
+        "LENGTH(s)",
+        "s LIKE '%x_y'",
+        "s < s",
+        "STRPOS(s, 'y')",
+        "REGEXP_MATCHES(s, 'y')"
+      })
+  void functions_stopWithinABatch(String expression) {
+    Runnable cancelled =
+        () -> {
+          throw new CancellationException();
+        };
+    Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, cancelled);
+    assertThatThrownBy(() -> evaluate(expression, scratch))
+        .isInstanceOf(CancellationException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ä", "€", "𐐨"})
+  void pieces_endBetweenCharacters(String letter) {
+    Scratch scratch = new Scratch(MemoryTracker.unlimited(), ROWS, () -> {});
+    String text = "x" + letter.repeat(TextCall.PIECE_LENGTH);
+    assertThat(evaluate("UPPER(CONCAT(LEFT(s, 0), '" + text + "'))", scratch).get(0))
+        .isEqualTo(Bytes.utf8(text.toUpperCase(Locale.ROOT)));
+    assertThat(evaluate("REGEXP_EXTRACT(CONCAT(LEFT(s, 0), '" + text + "'), '.*')", scratch).get(0))
+        .isEqualTo(Bytes.utf8(text));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "COALESCE(s, '')",
+        "CAST(CAST(s AS BYTES) AS TEXT)",
+        "CONCAT(s, 'y')",
+        "REPLACE(s, 'x', 'y')",
+        "REGEXP_REPLACE(s, 'x', 'y')"
+      })
+  void results_countAsMemory(String expression) {
+    Scratch scratch = new Scratch(new MemoryTracker((ROWS - 1L) * LENGTH), ROWS, () -> {});
+    assertThatThrownBy(() -> evaluate(expression, scratch)).hasMessageContaining("bytes of memory");
+  }
+}

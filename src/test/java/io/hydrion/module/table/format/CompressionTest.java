@@ -1,0 +1,50 @@
+package io.hydrion.module.table.format;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.module.table.data.MemoryTracker;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.util.zip.GZIPOutputStream;
+import net.jpountz.lz4.LZ4Factory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.xerial.snappy.Snappy;
+
+class CompressionTest {
+  static byte[] compress(Compression codec, byte[] data) throws IOException {
+    return switch (codec) {
+      case SNAPPY -> Snappy.compress(data);
+      case ZSTD -> Codec.ZSTD.encode(data);
+      case BROTLI -> Codec.BROTLI.encode(data);
+      case LZ4_FRAME -> Codec.LZ4.encode(data);
+      case LZ4_RAW -> LZ4Factory.safeInstance().fastCompressor().compress(data);
+      case GZIP -> {
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        try (OutputStream out = new GZIPOutputStream(bytes)) {
+          out.write(data);
+        }
+        yield bytes.toByteArray();
+      }
+    };
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void block_mustHaveTheSizeThatItAnnounces(Compression codec) throws IOException {
+    byte[] data = new byte[1 << 20];
+    ByteBuffer block = ByteBuffer.wrap(compress(codec, data));
+    MemoryTracker memory = new MemoryTracker(8 << 20);
+
+    for (long lie : new long[] {-2, 0, 10, data.length - 1, data.length + 1, 1 << 30, 1L << 40}) {
+      assertThatThrownBy(() -> codec.decompress(block, lie, memory, () -> {}))
+          .as("%d", lie)
+          .hasMessageContaining("announces");
+    }
+    assertThat(codec.decompress(block, data.length, memory, () -> {})).isEqualTo(data);
+    assertThat(memory.used()).isEqualTo(data.length);
+  }
+}

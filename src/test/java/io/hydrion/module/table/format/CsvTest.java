@@ -1,0 +1,199 @@
+package io.hydrion.module.table.format;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.RandomTables;
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableTest;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class CsvTest {
+  private static final Schema SCHEMA =
+      Schema.builder().nullable("a", Type.I32).nullable("b", Type.TEXT).build();
+
+  private static List<List<Object>> read(String csv) {
+    return TableTest.all(SCHEMA, to -> TestFiles.open(Bytes.utf8(csv)).read(SCHEMA, to));
+  }
+
+  private static List<Object> row(Object... values) {
+    List<Object> row = new ArrayList<>();
+    for (Object value : values) {
+      row.add(value);
+    }
+    return row;
+  }
+
+  @Test
+  void read_takesQuotesAndLineEndsOfAllKinds() {
+    assertThat(read("b,a\r\n\"x \"\"y\"\", \r\nz\",1\r\n,2\n\"\",\nlast,3"))
+        .containsExactly(row(1L, "x \"y\", \r\nz"), row(2L, null), row(null, ""), row(3L, "last"));
+    assertThat(read("a\n1\n\n")).containsExactly(row(1L, null), row(null, null));
+  }
+
+  @Test
+  void read_tellsTheLineOfAnError() {
+    assertThatThrownBy(() -> read("a,b\n1,x\nz,y\n"))
+        .hasMessage("line 3, column 1 (a): 'z' is not a valid I32");
+    assertThatThrownBy(() -> read("a,b\n1\n"))
+        .hasMessage("line 2, column 2: the first line has 2 fields, and this one 1");
+    assertThatThrownBy(() -> read("a,b\n1,2,3\n")).hasMessageContaining("line 2, column 3");
+    assertThatThrownBy(() -> read("a,b\n1,\"2\n")).hasMessageContaining("not closed");
+    assertThatThrownBy(() -> read("a,c\n")).hasMessage("there is no column 'c'");
+  }
+
+  @Test
+  void titleAboveTheTable_isNotTakenForItsHeader() {
+    for (String delimiter : List.of(",", ";", "\t")) {
+      byte[] file = Bytes.of("Report\na,b\n1,2\n".replace(",", delimiter));
+      assertThatThrownBy(() -> TestFiles.open(file)).hasMessageContaining("skip it");
+    }
+  }
+
+  @Test
+  void errors_countTheLinesInQuotes() {
+    assertThatThrownBy(() -> read("b,a\n\"x\ny\",1\n\n\"x\ny\",z\n"))
+        .hasMessage("line 6, column 2 (a): 'z' is not a valid I32");
+    assertThatThrownBy(() -> read("a,b\n1,\"x\"y\n"))
+        .hasMessage("line 2, column 2: there is something behind a closing quote");
+  }
+
+  @Test
+  void read_findsRecordsWhereverAWindowEnds() {
+    String tail = "\"\r\n2,\"\"\"\n\"\"\"\r\n3,\r\n";
+    for (int shift = 0; shift <= tail.length(); shift++) {
+      String head = "a,b\r\n1,\"";
+      String padding = "x".repeat(CsvScanner.WINDOW - head.length() - shift);
+      assertThat(read(head + padding + tail))
+          .isEqualTo(List.of(row(1L, padding), row(2L, "\"\n\""), row(3L, null)));
+    }
+    String longer = "\n".repeat(3 * CsvScanner.WINDOW);
+    assertThat(read("a,b\n1,\"" + longer + "\"")).isEqualTo(List.of(row(1L, longer)));
+  }
+
+  /** The values of a column, their type, and how they are written afterwards. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      textBlock =
+          """
+          1_ -2_NA_                              > I64           > 1_-2__
+          9223372036854775807                    > I64           >
+          9223372036854775808                    > TEXT          >
+          1_00501                                > TEXT          >
+          +4930123456                            > TEXT          >
+          1_.5_+2.5e3_nan                        > F64           > 1.0_0.5_2500.0_NaN
+          0.30000000000000004                    > F64           >
+          1.000000000000000056e-01               > F64           > 0.1
+          9007199254740993.0_0.5                 > DECIMAL(18,1) >
+          0.1234567890123456789                  > TEXT          >
+          1e999                                  > TEXT          >
+          1e-999                                 > TEXT          >
+          Nan_Inf                                > TEXT          >
+          DE_NA_None                             > TEXT          >
+          1_NA_-                                 > TEXT          >
+          TRUE_false_NULL                        > BOOL          > true_false_
+          2024-02-29_\\N                         > DATE          > 2024-02-29_
+          2023-02-29                             > TEXT          >
+          01/02/2024_03/04/2024                  > TEXT          >
+          01/02/2024_13/04/2024                  > DATE          > 2024-02-01_2024-04-13
+          01/02/2024_4/13/2024                   > DATE          > 2024-01-02_2024-04-13
+          13/02/2024_02/13/2024                  > TEXT          >
+          13/02/24                               > TEXT          >
+          Jan 1 2000_march 15 2001               > DATE          > 2000-01-01_2001-03-15
+          2015/01/02_2015/01/02 3:04             > TIMESTAMP     > 2015-01-02 00:00:00_2015-01-02 03:04:00
+          1/31/2024 12:05:01 AM_2/1/2024 1:00 pm > TIMESTAMP     > 2024-01-31 00:05:01_2024-02-01 13:00:00
+          2024-01-01T00:00:00.120000000+01:30    > TIMESTAMP     > 2023-12-31 22:30:00.120000
+          2024-01-01T00:00:00.123456789Z         > TEXT          >
+          """)
+  void inferredType_keepsEveryValue(String values, String type, @Nullable String written)
+      throws IOException {
+    TableFile file = TestFiles.open(Bytes.utf8("v\n" + values.replace('_', '\n') + "\n"));
+    assertThat(file.schema().column("v").type()).hasToString(type);
+    assertThat(TestFiles.csv(file))
+        .isEqualTo("v\n" + (written == null ? values : written).replace('_', '\n') + "\n");
+  }
+
+  @Test
+  void inferredType_followsTheLastRowToo() {
+    TableFile file = TestFiles.open(Bytes.utf8("a,b\n" + "1,1\n".repeat(100_000) + "1.5,x\n"));
+    assertThat(file.schema().columns())
+        .extracting(Column::type)
+        .containsExactly(Type.F64, Type.TEXT);
+    assertThat(TestFiles.open(Bytes.of("a\nM\u00fcller\n")).schema().column("a").type())
+        .isEqualTo(Type.BYTES);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      textBlock =
+          """
+          a;b_1,5;2,5        > a,b_"1,5","2,5"
+          a|b_1|x            > a,b_1,x
+          a\tb, c_1\tx, y    > a,"b, c"_1,"x, y"
+          "a;b",c_"x;y",2    > "a;b",c_"x;y",2
+          1,x_2,y            > column1,column2_1,x_2,y
+          007,x_2,y          > column1,column2_007,x_2,y
+          NA,1_2,3           > column1,column2_,1_2,3
+          x,y_z,w            > x,y_z,w
+          c,2020,2021_x,1,2  > c,2020,2021_x,1,2
+          c,1950,2010_x,1,2  > column1,column2,column3_c,1950,2010_x,1,2
+          2020,2021_1999,    > column1,column2_2020,2021_1999,
+          ,a,A,2020_0,1,2,3  > column1,a,A-2,2020_0,1,2,3
+          __a,b__1,2__       > a,b_1,2
+          """)
+  void delimiterAndHeader_areInferred(String text, String written) throws IOException {
+    for (String lineEnd : List.of("\n", "\r\n", "\r")) {
+      assertThat(TestFiles.csv(TestFiles.open(Bytes.utf8(text.replace("_", lineEnd)))))
+          .isEqualTo(written.replace('_', '\n').replace('-', '_') + "\n");
+    }
+  }
+
+  @Test
+  void written_isReadBack() throws IOException {
+    long seed = TestSeed.get();
+    Schema.Builder schema = Schema.builder();
+    for (Type type : RandomTables.TYPES) {
+      schema.nullable("c" + type.kind(), type);
+    }
+    Table table = Table.empty(schema.build());
+    table = new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), 3000);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    CsvWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
+    Schema all = table.schema();
+    assertThat(TableTest.all(all, to -> TestFiles.open(out.toByteArray()).read(all, to)))
+        .as("seed %d", seed)
+        .isEqualTo(TableTest.all(table));
+  }
+
+  @Test
+  void read_skipsAByteOrderMark_andAcceptsAZeroFraction() {
+    assertThat(read("\ufeffa,b\r\n-1.00,x\r\n")).containsExactly(row(-1L, "x"));
+    assertThatThrownBy(() -> read("a\n1.50\n")).hasMessageContaining("not a valid I32");
+  }
+
+  @Test
+  void read_startsEachRowGroupEmpty() {
+    List<List<Object>> rows = read("a,b\n" + ",\n".repeat(RowGroup.ROWS) + "1,x\n");
+    assertThat(rows).hasSize(RowGroup.ROWS + 1);
+    assertThat(rows.getLast()).isEqualTo(row(1L, "x"));
+  }
+}

@@ -1,0 +1,205 @@
+package io.hydrion.module.table.gpu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.hydrion.cli.GpuTool;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.encoding.Layout;
+import io.hydrion.module.table.gpu.GpuEngine.Choice;
+import io.hydrion.module.table.gpu.GpuStatus.Cause;
+import io.hydrion.module.table.gpu.GpuStatus.State;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.LogLines;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A broken device is not trusted, answers stay right, and the operator finds out. */
+@Tag("gpu")
+class GpuFaultsTest {
+  private static final String SUM = "TABLE.QUERY 1 t GROUPBY 0 REDUCE SUM a";
+
+  private final LogLines deviceLog = new LogLines(SharedDevice.class.getName());
+  private final LogLines fallbackLog = new LogLines(Fallbacks.class.getName());
+  private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
+
+  @BeforeAll
+  static void install() {
+    assumeTrue(CudaDriver.isEmulated(), "only the emulator can be broken");
+    CudaDriver.install();
+  }
+
+  @AfterEach
+  void repair() throws Throwable {
+    CudaDriver.setBroken("");
+    CudaDriver.setMemory(1L << 32);
+    CudaDriver.setProcessors(2);
+    deviceLog.close();
+    fallbackLog.close();
+  }
+
+  /** Every kernel, and every atomic function that one uses. */
+  static List<String> parts() throws IOException {
+    List<String> names = new ArrayList<>();
+    Pattern name = Pattern.compile("(?<=KERNEL\\()\\w+|\\batomic\\w+(?=\\()");
+    for (String file : List.of("hash.h", "pack.h", "query.h", "sort.h")) {
+      name.matcher(Files.readString(Path.of("gpu", file)))
+          .results()
+          .forEach(found -> names.add(found.group()));
+    }
+    return names.stream().distinct().toList();
+  }
+
+  private int check() {
+    return new GpuTool(new PrintStream(printed, true, StandardCharsets.UTF_8))
+        .run(List.of("check"));
+  }
+
+  @Test
+  void check_passesASoundDevice_withAllOperationsAndEncodings() throws Throwable {
+    long used = CudaDriver.count("emulatorUsedBytes");
+    long unused = CudaDriver.count("emulatorOperations") + CudaDriver.count("emulatorEncodings");
+    CudaDriver.setProcessors(132);
+    assertThat(check()).as("%s", printed).isZero();
+    assertThat(printed.toString(StandardCharsets.UTF_8))
+        .contains("emulator, 132 processors", "ok: a sort", "has passed");
+    assertThat(CudaDriver.count("emulatorUsedBytes")).isEqualTo(used);
+    assertThat(CudaDriver.count("emulatorOperations"))
+        .inBinary()
+        .isEqualTo((1L << Program.Operation.values().length) - 1);
+    assertThat(CudaDriver.count("emulatorEncodings"))
+        .inBinary()
+        .isEqualTo((1L << Layout.Encoding.values().length) - 1);
+  }
+
+  @ParameterizedTest
+  @MethodSource("parts")
+  void check_findsEachBrokenPart(String part) throws Throwable {
+    CudaDriver.setBroken(part);
+    assertThat(check()).isOne();
+    assertThat(printed.toString(StandardCharsets.UTF_8)).contains("the self-test has failed at");
+  }
+
+  private static Object run(HttpServerFixture http, String line) {
+    return http.server.client().call(line.split(" "));
+  }
+
+  private static String info(HttpServerFixture http) {
+    return Bytes.string((byte[]) run(http, "INFO gpu"));
+  }
+
+  private static HttpServerFixture server() {
+    HttpServerFixture http = new HttpServerFixture();
+    run(http, "TABLE.CREATE t SCHEMA 1 a I64");
+    run(http, "TABLE.INSERT t ROWS 3 5 6 7");
+    run(http, "TABLE.PIN t GPU");
+    return http;
+  }
+
+  private static void assertSumIsRight(HttpServerFixture http, String options) {
+    // A small table is answered at once, without the device, unless there is a cursor.
+    List<?> reply = (List<?>) run(http, SUM + options + " WITHCURSOR COUNT 5");
+    assertThat(((List<?>) reply.getFirst()).get(2)).isEqualTo(List.of(List.of(18L)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"queryShared", "atomicAdd", "cuMemcpyDtoH", "cuCtxSynchronize"})
+  void deviceThatFailsTheSelfTest_isNeverUsed(String part) throws Throwable {
+    CudaDriver.setBroken(part);
+    try (HttpServerFixture http = server()) {
+      assertThat(info(http)).contains("# GPU", "gpu_state:untested");
+      assertSumIsRight(http, "");
+      CudaDriver.setBroken("");
+      assertSumIsRight(http, "");
+      assertThatThrownBy(() -> run(http, SUM + " DEVICE GPU"))
+          .hasMessageContaining("no GPU: the self-test has failed at");
+      assertThat(info(http))
+          .contains("gpu_state:failed", "gpu_name:emulator", "gpu_reason:the self-test has failed")
+          .contains("gpu_queries:0", "gpu_fallbacks_failure:2");
+      assertThat(http.get("/metrics"))
+          .contains("gpu_failed 1", "gpu_ready 0", "gpu_fallbacks_total{cause=\"failure\"} 2");
+      assertThat(deviceLog.lines()).singleElement().asString().contains("The GPU is turned off");
+      assertThat(fallbackLog.lines()).singleElement().asString().contains("the self-test");
+    }
+  }
+
+  @Test
+  void laterFaults_areCountedAndLogged() throws Throwable {
+    try (HttpServerFixture http = server()) {
+      assertSumIsRight(http, "");
+      assertThat(info(http)).contains("gpu_state:ready", "gpu_queries:1");
+      run(http, "TABLE.QUERY 1 t GROUPBY 0 REDUCE COUNT_DISTINCT a WITHCURSOR COUNT 5");
+      CudaDriver.setMemory(0);
+      assertSumIsRight(http, "");
+      CudaDriver.setMemory(1L << 32);
+      assertSumIsRight(http, " DEVICE GPU");
+      CudaDriver.setBroken("cuCtxSynchronize");
+      assertSumIsRight(http, "");
+      assertThat(info(http))
+          .contains("gpu_state:failed", "gpu_reason:cuCtxSynchronize failed: error 700")
+          .contains("gpu_queries:2", "gpu_column_bytes:0", "gpu_fallbacks_unsupported:1")
+          .contains("gpu_fallbacks_memory:1", "gpu_fallbacks_failure:1");
+      assertThat(deviceLog.lines())
+          .satisfiesExactly(
+              line -> assertThat(line).contains("has passed"),
+              line -> assertThat(line).contains("turned off", "error 700"));
+      assertThat(fallbackLog.lines())
+          .satisfiesExactly(
+              line -> assertThat(line).endsWith("COUNT of different values"),
+              line -> assertThat(line).endsWith("out of memory"),
+              line -> assertThat(line).endsWith("error 700"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void selfTestWithoutMemory_isRepeatedAfterAMinute(boolean lacksHeap) throws Throwable {
+    ManualClock clock = new ManualClock();
+    Plan plan = GpuEngineTest.pinned(100);
+    try (GpuEngine engine = new GpuEngine(clock)) {
+      CudaDriver.setMemory(lacksHeap ? 1L << 32 : 100_000);
+      Query query = new Query(Runnable::run, 1, lacksHeap ? 1 << 20 : 1 << 30, 1, clock);
+      assertThat(engine.execute(plan, query, Choice.AUTO).rows()).isEqualTo(4);
+      CudaDriver.setMemory(1L << 32);
+      assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
+      assertThat(engine.status().state()).isEqualTo(State.UNTESTED);
+      assertThat(engine.status().reason()).contains("memory");
+      assertThat(engine.status().fallbacks()).containsEntry(Cause.MEMORY, 2L);
+      clock.advanceMillis(60_000);
+      assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
+      assertThat(engine.status().queries()).isOne();
+    }
+  }
+
+  @Test
+  void fallbacks_areAllCounted_inFewLines() {
+    ManualClock clock = new ManualClock();
+    Fallbacks fallbacks = new Fallbacks(clock);
+    for (int i = 0; i < 100; i++) {
+      fallbacks.add(new UnsupportedException("column 'a\n%d'", i));
+    }
+    assertThat(fallbackLog.lines()).hasSize(Fallbacks.LINES_OF_A_MINUTE);
+    clock.advanceMillis(60_000);
+    fallbacks.add(new UnsupportedException("column 'a\n%d'", 0));
+    assertThat(fallbackLog.lines().getLast()).endsWith("'a?0' (and 90 since the last such line)");
+    assertThat(fallbacks.counts()).containsEntry(Cause.UNSUPPORTED, 101L);
+  }
+}

@@ -1,0 +1,157 @@
+package io.hydrion.module.table.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.HydrionClient;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.RawSocket;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** How queries that would take years are found and ended. */
+class RunningQueriesTest extends CommandTest {
+  private static final int WAIT_MILLIS = 30_000;
+  private static final String ENDLESS =
+      " JOIN t AS b ON 1 a a JOIN t AS c ON 1 a a JOIN t AS d ON 1 a a JOIN t AS e ON 1 a a"
+          + " GROUPBY 0 REDUCE COUNT * TIMEOUT 3600000";
+
+  private final List<RawSocket> sockets = new ArrayList<>();
+
+  @BeforeEach
+  void fill() {
+    fill(client);
+  }
+
+  private static void fill(HydrionClient by) {
+    run(by, "TABLE.CREATE t SCHEMA 1 a I64".split(" "));
+    run(by, ("TABLE.INSERT t ROWS 2000" + " 1".repeat(2000)).split(" "));
+  }
+
+  @AfterEach
+  void disconnect() throws IOException {
+    for (RawSocket socket : sockets) {
+      socket.close();
+    }
+  }
+
+  /** Sends a command, and waits until it is listed. */
+  private RawSocket start(String command) throws IOException {
+    int before = queries().size();
+    RawSocket socket = new RawSocket(server.port());
+    sockets.add(socket);
+    socket.send(command.split(" "));
+    awaitQueries(before + 1);
+    return socket;
+  }
+
+  private List<?> queries() {
+    return (List<?>) run("TABLE.QUERIES");
+  }
+
+  private void awaitQueries(int count) {
+    awaitUntil(() -> queries().size() == count);
+  }
+
+  private static void awaitUntil(Callable<Boolean> condition) {
+    await().pollInSameThread().atMost(Duration.ofMillis(WAIT_MILLIS)).until(condition);
+  }
+
+  private String firstId() {
+    return String.valueOf(((List<?>) queries().getFirst()).get(1));
+  }
+
+  @Test
+  void disconnect_cancelsTheQuery() throws IOException {
+    for (String into : List.of("", " INTO u")) {
+      start("TABLE.QUERY 1 t" + into + ENDLESS).close();
+      awaitQueries(0);
+    }
+    check(0L, "EXISTS", "u");
+  }
+
+  @Test
+  void disconnect_cancelsTheQuery_overHttp() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      fill(http.server.client());
+      Callable<Boolean> isIdle = () -> List.of().equals(run(http.server.client(), "TABLE.QUERIES"));
+      try (Socket socket = http.connect()) {
+        String path = ("/TABLE.QUERY 1 t" + ENDLESS).replace(' ', '/');
+        String request =
+            "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
+        socket.getOutputStream().write(Bytes.of(request));
+        awaitUntil(() -> !isIdle.call());
+      }
+      awaitUntil(isIdle);
+    }
+  }
+
+  private void occupyAllThreads() throws IOException {
+    for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
+      start("TABLE.QUERY 1 t" + ENDLESS);
+    }
+    awaitUntil(() -> !queries().toString().contains("queued"));
+  }
+
+  /** As in a FAILOVER, after which the change would be lost. */
+  @Test
+  void change_waitsForAPause_andIsRefusedOnAReplica() throws IOException {
+    occupyAllThreads();
+    RawSocket change = start("TABLE.DELETE t WHERE a=1");
+    check("OK", "CLIENT", "PAUSE", "1000000", "WRITE");
+    sockets.getFirst().close();
+    awaitQueries(sockets.size() - 2);
+    check("OK", "REPLICAOF", "127.0.0.1", "1");
+    check("OK", "CLIENT", "UNPAUSE");
+    assertThat(change.reply(WAIT_MILLIS)).startsWith("-READONLY");
+    assertThat(run("TABLE.INFO", "t")).asString().contains("rows, 2000");
+  }
+
+  @Test
+  void timeout_includesTheQueue() throws IOException {
+    occupyAllThreads();
+    RawSocket late = start("TABLE.QUERY 1 t DISTINCT TIMEOUT 2000");
+    assertThat(queries()).last().asString().contains("state, queued");
+    clock.advanceMillis(2001);
+    assertThat(late.reply(WAIT_MILLIS)).startsWith("-TIMEOUT ");
+  }
+
+  @Test
+  void timeout_isCappedByTheServer() throws IOException {
+    check("OK", "CONFIG", "SET", "table-query-timeout-max", "100");
+    RawSocket socket = start("TABLE.QUERY 1 t" + ENDLESS);
+    clock.advanceMillis(101);
+    assertThat(socket.reply(WAIT_MILLIS)).startsWith("-TIMEOUT ").contains("100 ms");
+  }
+
+  @Test
+  void kill_endsAListedQuery_butNotThatOfAnotherTenant() throws IOException {
+    RawSocket socket = start("TABLE.QUERY 1 t" + ENDLESS);
+    clock.advanceMillis(7);
+    assertThat(queries())
+        .asString()
+        .contains("user, default", "milliseconds, 7", "command, TABLE.QUERY 1 t JOIN");
+    String id = firstId();
+    check("OK", "ACL SETUSER tenant on nopass ~own:* +@all".split(" "));
+    check("OK", "ACL SETUSER reader on nopass ~* +@read".split(" "));
+    try (HydrionClient other = server.newClient()) {
+      run(other, "AUTH", "tenant", "any");
+      assertThat(run(other, "TABLE.QUERIES")).isEqualTo(List.of());
+      assertThat(run(other, "TABLE.KILL", id)).isEqualTo(0L);
+      run(other, "AUTH", "reader", "any");
+      assertThat(run(other, "TABLE.KILL", id)).asString().startsWith("-NOPERM");
+    }
+    check(1L, "TABLE.KILL", id);
+    assertThat(socket.reply(WAIT_MILLIS)).isEqualTo("-ERR the query was cancelled\r\n");
+    check(0L, "TABLE.KILL", id);
+  }
+}

@@ -1,0 +1,248 @@
+package io.hydrion.module.table.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.CommandException;
+import io.hydrion.HydrionClient;
+import io.hydrion.testing.CommandTest;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** TABLE.SQL as a client sees it; {@code SqlTest} has what statements mean. */
+class TableSqlTest extends CommandTest {
+  @BeforeEach
+  void createTables() {
+    run("TABLE.CREATE", "sales:24", "SCHEMA", "3", "id", "I64", "City", "TEXT", "price", "I32");
+    run(
+        "TABLE.INSERT",
+        "sales:24",
+        "ROWS",
+        "3",
+        "1",
+        "Rome",
+        "2",
+        "2",
+        "Oslo",
+        "9",
+        "3",
+        "Rome",
+        "4");
+    run("TABLE.CREATE", "towns", "SCHEMA", "2", "city", "TEXT", "land", "TEXT", "NULL");
+    run("TABLE.INSERT", "towns", "ROWS", "1", "Rome", "Italy");
+  }
+
+  @Test
+  void sql_repliesNamesTypesAndRows() {
+    check(
+        list(List.of("city", "total"), List.of("TEXT", "I64"), list(list("Rome", 6L))),
+        "TABLE.SQL",
+        "1",
+        "sales:24",
+        "SELECT city, SUM(price) AS total FROM \"sales:24\" GROUP BY city HAVING COUNT(*) > 1");
+  }
+
+  @Test
+  void parameters_areValues() {
+    String sql = "SELECT id FROM \"sales:24\" WHERE city = ? AND price > ? ORDER BY id LIMIT ?";
+    for (String[] parameters : new String[][] {{"Rome", "1", "5"}, {"Oslo", "8.5", "1"}}) {
+      boolean rome = parameters[0].equals("Rome");
+      check(
+          list(List.of("id"), List.of("I64"), rome ? list(list(1L), list(3L)) : list(list(2L))),
+          "TABLE.SQL",
+          "1",
+          "sales:24",
+          sql,
+          "PARAMS",
+          "3",
+          parameters[0],
+          parameters[1],
+          parameters[2]);
+    }
+    check(
+        "-ERR the statement has 3 parameters, not 1",
+        "TABLE.SQL",
+        "1",
+        "sales:24",
+        sql,
+        "PARAMS",
+        "1",
+        "Rome");
+    assertThat(run("TABLE.SQL", "1", "sales:24", sql, "PARAMS", "3", "Rome", "x", "1"))
+        .isEqualTo("-ERR parameter 2 is not a number");
+  }
+
+  @Test
+  void tables_areTheKeysThatAreNamed() {
+    String sql = "SELECT land FROM \"sales:24\" s JOIN towns t ON s.city = t.city WHERE id = 1";
+    check(
+        list(List.of("land"), List.of("TEXT"), list(list("Italy"))),
+        "TABLE.SQL",
+        "2",
+        "sales:24",
+        "towns",
+        sql);
+    assertThat(run("TABLE.SQL", "1", "sales:24", sql))
+        .asString()
+        .startsWith("-ERR ")
+        .contains("'towns'")
+        .contains("keys");
+    check(
+        list("sales:24", "towns"),
+        "COMMAND",
+        "GETKEYS",
+        "TABLE.SQL",
+        "2",
+        "sales:24",
+        "towns",
+        "x");
+    check("-ERR no such key", "TABLE.SQL", "1", "none", "SELECT 1");
+  }
+
+  @Test
+  void explain_showsThePlanOfAStatement() {
+    check(
+        "Project id (about 2 rows)\n  Scan sales:24 where price > 3 (about 2 rows)\n"
+            + "CPU: no table has 1000000 rows\n",
+        "TABLE.EXPLAIN",
+        "1",
+        "sales:24",
+        "SQL",
+        "SELECT id FROM \"sales:24\" WHERE price > 2 + 1");
+  }
+
+  @Test
+  void stagesMayFollow_andOptions() {
+    assertThat(run("TABLE.SQL", "1", "towns", "SELECT 1", "FORMAT", "ARROW", "TIMEOUT", "60000"))
+        .isInstanceOf(String.class);
+    check(
+        list(List.of("n"), List.of("I64"), list(list(2L))),
+        "TABLE.QUERY",
+        "1",
+        "towns",
+        "SQL",
+        "VALUES (1), (2)",
+        "GROUPBY",
+        "0",
+        "REDUCE",
+        "COUNT",
+        "*",
+        "AS",
+        "n");
+  }
+
+  private Object rows(String... command) {
+    Object reply = run(command);
+    return reply instanceof List<?> parts ? parts.get(2) : reply;
+  }
+
+  @Test
+  void parameterInArithmetic_keepsItsDigits() {
+    String sql = "SELECT COALESCE(price * ?, 0) FROM \"sales:24\" WHERE price + ? > 9";
+    assertThat(rows("TABLE.SQL", "1", "sales:24", sql, "PARAMS", "2", "0.5", "0.1"))
+        .isEqualTo(list(list("4.5")));
+  }
+
+  @Test
+  void namesAndErrors_areUtf8() {
+    client.call("RENAME", "towns", "städte");
+    assertThat(plain(client.call("TABLE.SQL", "1", "städte", "SELECT land FROM \"städte\"")))
+        .asString()
+        .contains("Italy");
+    // The low bytes of these two characters are CR and LF.
+    assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
+        .isInstanceOfSatisfying(
+            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK'"));
+  }
+
+  @Test
+  void reader_queries_butNotThroughTheCursorOfAnotherUser() {
+    run("ACL SETUSER reader on >secret +@read ~towns".split(" "));
+    run("TABLE.SQL", "2", "towns", "sales:24", "TABLE \"sales:24\"", "WITHCURSOR", "COUNT", "1");
+    try (HydrionClient reader = server.newClient()) {
+      reader.call("AUTH", "reader", "secret");
+      assertThat(run(reader, "TABLE.CURSOR", "READ", "towns", "1"))
+          .isEqualTo("-ERR there is no cursor 1");
+      assertThat(run(reader, "TABLE.SQL_RO", "1", "towns", "TABLE towns"))
+          .isInstanceOf(List.class)
+          .isEqualTo(run(reader, "TABLE.QUERY_RO", "1", "towns"));
+      assertThat(run(reader, "TABLE.QUERY_RO", "1", "towns", "INTO", "towns"))
+          .asString()
+          .startsWith("-ERR syntax error");
+    }
+    assertThat(run("TABLE.CURSOR", "READ", "towns", "1")).isInstanceOf(List.class);
+  }
+
+  @Test
+  void intoTheSource_losesNoInsertedRow() {
+    try (HydrionClient other = server.newClient()) {
+      CompletableFuture<?> copies =
+          CompletableFuture.runAsync(
+              () -> {
+                for (int i = 0; i < 20; i++) {
+                  assertThat(run(other, "TABLE.QUERY", "1", "towns", "INTO", "towns"))
+                      .asString()
+                      .matches("\\d+|-ERR the destination changed.*");
+                }
+              });
+      long count = 1;
+      for (; count < 500 && !copies.isDone(); count++) {
+        check(1L, "TABLE.INSERT", "towns", "ROWS", "1", "Oslo", "Norway");
+      }
+      copies.join();
+      check(count, "TABLE.QUERY", "1", "towns", "INTO", "towns");
+    }
+  }
+
+  @Test
+  void timestamps_areConvertedToUtc() {
+    check("OK", "TABLE.CREATE t SCHEMA 1 at TIMESTAMP DICT NULL".split(" "));
+    check(
+        3L,
+        "TABLE.INSERT",
+        "t",
+        "ROWS",
+        "3",
+        "2024-01-01 02:00:00+02:00",
+        "2024-01-01T00:00:00.000000+0000",
+        "2023-12-31 19:00-05");
+    assertThat(rows("TABLE.QUERY", "1", "t", "DISTINCT"))
+        .isEqualTo(list(list("2024-01-01 00:00:00")));
+  }
+
+  @Test
+  void stageThatDoublesAtEachLevel_isRefused() {
+    String nested = "COALESCE(".repeat(35) + "id" + ",1)".repeat(35);
+    check(
+        "-ERR the expression is too complex",
+        "TABLE.QUERY",
+        "1",
+        "sales:24",
+        "PROJECT",
+        "1",
+        nested);
+  }
+
+  @Test
+  void update_concatenatesAndCastsAsSqlDoes() {
+    check(1L, "TABLE.UPDATE", "towns", "SET", "1", "land", "city || '-' || CAST('7' AS INT) + 1");
+    assertThat(rows("TABLE.QUERY", "1", "towns")).isEqualTo(list(list("Rome", "Rome-8")));
+  }
+
+  @Test
+  void changesThatRevealValues_needReadAccess() {
+    run("ACL SETUSER writer on >secret +@all %W~towns".split(" "));
+    try (HydrionClient writer = server.newClient()) {
+      writer.call("AUTH", "writer", "secret");
+      for (String command :
+          List.of(
+              "TABLE.ALTER towns RETYPE city I32",
+              "TABLE.DELETE towns WHERE city>'A'",
+              "TABLE.UPDATE towns SET 1 land city")) {
+        assertThat(run(writer, command.split(" "))).asString().startsWith("-NOPERM");
+      }
+    }
+  }
+}

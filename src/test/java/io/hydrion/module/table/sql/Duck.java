@@ -1,0 +1,171 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.cpu.CpuEngine;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.format.CsvWriter;
+import io.hydrion.module.table.plan.Plan.Scan;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Blob;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.sql.Timestamp;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** The same tables in our engine and in DuckDB, to compare what both answer. */
+public final class Duck implements AutoCloseable {
+  private final Connection connection = DriverManager.getConnection("jdbc:duckdb:");
+  private final Statement duck = connection.createStatement();
+  final Map<String, Table> tables = new TreeMap<>();
+
+  public Duck() throws SQLException {
+    duck.execute("SET threads = 1");
+    duck.execute("SET error_on_division_by_zero = false");
+    duck.execute("SET ieee_floating_point_ops = false");
+    duck.execute("SET default_null_order = 'nulls_last_on_asc_first_on_desc'");
+  }
+
+  void add(String name, Table table) throws IOException, SQLException {
+    tables.put(name, table);
+    StringBuilder columns = new StringBuilder();
+    for (Column column : table.schema().columns()) {
+      columns.append(columns.isEmpty() ? "" : ", ").append(quoted(column.name())).append(' ');
+      columns.append(
+          switch (column.type().kind()) {
+            case I32 -> "INTEGER";
+            case I64 -> "BIGINT";
+            case F32 -> "REAL";
+            case F64 -> "DOUBLE";
+            case BYTES -> "TEXT";
+            case BOOL, DECIMAL, DATE, TIMESTAMP, TEXT -> column.type().toString();
+          });
+    }
+    duck.execute("CREATE OR REPLACE TABLE " + name + " (" + columns + ")");
+    Path file = Files.createTempFile(name, ".csv");
+    try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(file))) {
+      CsvWriter.write(CpuEngine.execute(new Scan(name, table), Query.unlimited()), out);
+    }
+    duck.execute("COPY " + name + " FROM '" + file + "' (HEADER, ALLOW_QUOTED_NULLS false)");
+    Files.delete(file);
+    for (Column column : table.schema().columns()) {
+      if (column.type().kind() == Type.Kind.BYTES) {
+        String of = quoted(column.name());
+        duck.execute(
+            "ALTER TABLE " + name + " ALTER " + of + " TYPE BLOB USING encode(" + of + ")");
+      }
+    }
+  }
+
+  static String quoted(String name) {
+    return '"' + name + '"';
+  }
+
+  /** How many rows DuckDB finds. */
+  public int count(String sql) throws SQLException {
+    int rows = 0;
+    try (Statement query = connection.createStatement();
+        ResultSet answer = query.executeQuery(sql)) {
+      while (answer.next()) {
+        rows++;
+      }
+    }
+    return rows;
+  }
+
+  /** Runs a statement in DuckDB, and returns how many rows it has changed. */
+  int change(String sql) throws SQLException {
+    try (Statement change = connection.createStatement()) {
+      return change.executeUpdate(sql);
+    }
+  }
+
+  /** The rows of DuckDB, as texts. */
+  public List<String> expected(String sql) throws SQLException {
+    List<String> rows = new ArrayList<>();
+    // A statement that fails is closed.
+    try (Statement query = connection.createStatement();
+        ResultSet answer = query.executeQuery(sql)) {
+      while (answer.next()) {
+        StringBuilder row = new StringBuilder();
+        for (int i = 1; i <= answer.getMetaData().getColumnCount(); i++) {
+          Object value = answer.getObject(i);
+          String plain =
+              switch (value) {
+                case BigDecimal number -> number.toPlainString();
+                case Timestamp time -> text(time);
+                case Blob bytes ->
+                    new String(bytes.getBytes(1, (int) bytes.length()), StandardCharsets.UTF_8);
+                case null, default -> String.valueOf(value);
+              };
+          row.append(text(plain, value instanceof Number)).append('|');
+        }
+        rows.add(row.toString());
+      }
+    }
+    return rows;
+  }
+
+  /** Ours. */
+  List<String> actual(String sql) {
+    return rows(execute(sql));
+  }
+
+  /** Our rows, as the engine has them. */
+  public Result execute(String sql) {
+    List<Scan> scans = new ArrayList<>();
+    tables.forEach((name, table) -> scans.add(new Scan(name, table)));
+    return CpuEngine.execute(Sql.plan(sql, scans, List.of(), 0, () -> {}), Query.unlimited());
+  }
+
+  public static List<String> rows(Result result) {
+    List<String> rows = new ArrayList<>();
+    for (Result.Page page : result.pages()) {
+      for (int i = 0; i < page.size(); i++) {
+        StringBuilder row = new StringBuilder();
+        for (Vector column : page.columns()) {
+          boolean isNull = column.isNull(i);
+          String value =
+              isNull ? "null" : new String(ValueText.format(column, i), StandardCharsets.UTF_8);
+          row.append(text(value, !isNull && column.type().isNumber())).append('|');
+        }
+        rows.add(row.toString());
+      }
+    }
+    return rows;
+  }
+
+  /** As we write it: six digits of a second, or none. */
+  private static String text(Timestamp time) {
+    String text = (time + "00000").substring(0, 26);
+    return text.endsWith(".000000") ? text.substring(0, 19) : text;
+  }
+
+  /** Numbers with the digits that both sides agree on, whatever their types. */
+  static String text(String value, boolean number) {
+    return number ? String.format(Locale.ROOT, "%.6e", Double.parseDouble(value) + 0.0) : value;
+  }
+
+  @Override
+  public void close() throws SQLException {
+    duck.close();
+    connection.close();
+  }
+}

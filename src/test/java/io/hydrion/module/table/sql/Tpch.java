@@ -1,0 +1,75 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
+import io.trino.tpch.TpchColumn;
+import io.trino.tpch.TpchEntity;
+import io.trino.tpch.TpchTable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Locale;
+
+/** The tables and queries of TPC-H (specification 2.18), for tests and benchmarks. */
+public final class Tpch {
+  private static final int PART = 1 << 20;
+
+  private Tpch() {}
+
+  /** The 22 queries, in their order. */
+  public static List<String> queries() throws IOException {
+    String all = Files.readString(Path.of("benchmarks/lib/tpch.sql"));
+    return List.of(all.substring(all.indexOf('\n') + 1).strip().split("\n\n"));
+  }
+
+  /** Fills both engines with the tables of a scale factor. */
+  public static void load(Duck duck, double scale) throws IOException, SQLException {
+    for (TpchTable<?> table : TpchTable.getTables()) {
+      duck.add(table.getTableName().toLowerCase(Locale.ROOT), read(table, scale));
+    }
+  }
+
+  private static <E extends TpchEntity> Table read(TpchTable<E> source, double scale) {
+    Schema.Builder schema = Schema.builder();
+    for (TpchColumn<E> column : source.getColumns()) {
+      schema.column(column.getColumnName(), type(column));
+    }
+    Table table = Table.empty(schema.build());
+    Rows rows = new Rows(table.schema());
+    for (E row : source.createGenerator(scale, 1, 1)) {
+      for (int i = 0; i < source.getColumns().size(); i++) {
+        TpchColumn<E> column = source.getColumns().get(i);
+        switch (column.getType().getBase()) {
+          case INTEGER -> rows.column(i).append((long) column.getInteger(row));
+          case IDENTIFIER -> rows.column(i).append(column.getIdentifier(row));
+          case DATE -> rows.column(i).append((long) column.getDate(row));
+          case DOUBLE -> rows.column(i).append(Math.round(column.getDouble(row) * 100));
+          case VARCHAR -> {
+            byte[] text = Bytes.utf8(column.getString(row));
+            rows.column(i).append(text, 0, text.length);
+          }
+        }
+      }
+      if (rows.size() == PART) {
+        table = table.with(rows);
+        rows = new Rows(table.schema());
+      }
+    }
+    return table.with(rows);
+  }
+
+  private static Type type(TpchColumn<?> column) {
+    return switch (column.getType().getBase()) {
+      case INTEGER -> Type.I32;
+      case IDENTIFIER -> Type.I64;
+      case DATE -> Type.DATE;
+      case DOUBLE -> Type.decimal(15, 2);
+      case VARCHAR -> Type.TEXT;
+    };
+  }
+}

@@ -1,0 +1,44 @@
+package io.hydrion.module.table.sql;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.Integration;
+import java.io.IOException;
+import java.sql.SQLException;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** The queries of TPC-H, whose answers DuckDB gives on the same rows. */
+@Integration
+class TpchTest {
+  private static final double SCALE = Double.parseDouble(System.getProperty("tpch.scale", "0.01"));
+
+  private static Duck duck;
+
+  @BeforeAll
+  static void load() throws IOException, SQLException {
+    duck = new Duck();
+    Tpch.load(duck, SCALE);
+  }
+
+  @AfterAll
+  static void close() throws SQLException {
+    duck.close();
+  }
+
+  static List<String> queries() throws IOException {
+    return Tpch.queries();
+  }
+
+  @ParameterizedTest
+  @MethodSource("queries")
+  void query_givesTheAnswerOfDuckDb(String sql) throws SQLException {
+    List<String> actual = duck.actual(sql);
+    List<String> expected = duck.expected(sql);
+    assertThat(expected).isNotEmpty();
+    assertThat(actual).isEqualTo(expected);
+  }
+}

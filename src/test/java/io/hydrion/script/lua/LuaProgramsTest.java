@@ -1,0 +1,39 @@
+package io.hydrion.script.lua;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.Integration;
+import java.util.List;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Programs under {@code resources/lua} print what stands in the text beside them. */
+class LuaProgramsTest {
+  @ParameterizedTest
+  @CsvSource({
+    "errors, false", "errors, true",
+    "language, false", "language, true",
+    "coroutines, false", "coroutines, true",
+    "tables, false", "tables, true"
+  })
+  void run_program_printsWhatIsRecorded(String name, boolean isCompiled) {
+    String source = LuaFiles.resource(name + ".lua");
+    assertThat(LuaFiles.run(source, "@" + name + ".lua", isCompiled)).isEqualTo(recorded(name));
+  }
+
+  /** {@code lua5.1} in this folder writes the texts anew. */
+  @ParameterizedTest
+  @ValueSource(strings = {"errors", "language", "coroutines", "tables"})
+  @Integration
+  void run_programOnLua51_printsWhatIsRecorded(String name) throws Exception {
+    String program = LuaFiles.resource(name + ".lua");
+    String source =
+        "assert(loadstring([======[\n%s]======], \"@%s.lua\"))()".formatted(program, name);
+    assertThat(RealLua.run(source, List.of())).isEqualTo(recorded(name));
+  }
+
+  private static List<String> recorded(String name) {
+    return LuaFiles.resource(name + ".txt").lines().toList();
+  }
+}
