@@ -19,18 +19,18 @@ import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Directive;
-import io.hydrion.config.Directives;
+import io.hydrion.engine.Modules;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
 import java.io.IOException;
-import java.lang.reflect.Field;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
@@ -64,17 +64,22 @@ class ArchitectureTest {
           cluster.topology cluster cluster.controller cluster.migration
           cluster.bus cluster.gossip cluster.raft cluster.agent
           server server.resp server.http server.http.routes
-          command
-          module.json module.json.path module.json.service module.sketch module.sketch.service
-          module.table.data module.table.encoding module.table module.table.expression module.table.plan
-          module.table.sql module.table.aggregate module.table.cpu module.table.gpu module.table.format
-          module.table.typed module.table.service
-          module.event module.event.segment module.event.index module.event.store module.event.proto
-          module.event.client module.event.service module.event.http
-          command.string command.hash command.list command.set command.zset command.stream
+          command command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
           command.replication command.cluster command.info command.server
+          module MODULES
           engine cli.backup cli.shell cli . junit
+          """);
+
+  /** The packages of the larger modules, in the same way. Any other stands above these. */
+  private static final List<String> MODULES =
+      words(
+          """
+          json json.path json.service sketch sketch.command
+          table.data table.encoding table table.expression table.plan table.sql table.aggregate
+          table.cpu table.gpu table.format table.typed table.service
+          event event.segment event.index event.store event.proto event.client event.service event.http
+          event.command
           """);
 
   /** What every package may use. */
@@ -102,9 +107,31 @@ class ArchitectureTest {
 
   @Test
   void everyPackage_usesOnlyThoseBelow() {
-    assertThat(packages().stream().map(ArchitectureTest::nameOf))
-        .containsExactlyInAnyOrderElementsOf(LAYERS);
-    assertNoUse((from, to) -> LAYERS.indexOf(packageOf(to)) > LAYERS.indexOf(packageOf(from)));
+    assertThat(
+            packages().stream()
+                .map(ArchitectureTest::nameOf)
+                .map(name -> name.startsWith("module.") ? "MODULES" : name))
+        .hasSameElementsAs(LAYERS);
+    assertNoUse((from, to) -> layer(to) > layer(from));
+  }
+
+  private static int layer(JavaClass type) {
+    String name = packageOf(type);
+    if (!name.startsWith("module.")) {
+      return 100 * LAYERS.indexOf(name);
+    }
+    int place = MODULES.indexOf(name.substring("module.".length()));
+    return 100 * LAYERS.indexOf("MODULES") + (place < 0 ? MODULES.size() : place);
+  }
+
+  @Test
+  void modules_areNamedOnlyByTheirListAndTheCommandLine() {
+    assertNoUse(
+        (from, to) ->
+            packageOf(to).startsWith("module.")
+                && !packageOf(from).startsWith("module.")
+                && !from.isEquivalentTo(Modules.class)
+                && !isIn(from, "cli"));
   }
 
   /** A library, without the subpackages that connect it to a server, and what it may use. */
@@ -125,7 +152,7 @@ class ArchitectureTest {
     assertNoUse(
         (from, to) ->
             isIn(from, library)
-                && !packageOf(from).matches(".*\\.(service|http)")
+                && !packageOf(from).matches(".*\\.(service|command|http|tool)")
                 && !BASIS.contains(packageOf(to))
                 && words(allowed).stream().noneMatch(name -> isIn(to, name)));
   }
@@ -171,22 +198,21 @@ class ArchitectureTest {
   }
 
   @Test
-  void everyDirective_thatIsSaidToWork_isRead() throws ReflectiveOperationException {
+  void everyDirective_thatIsSaidToWork_isRead() {
     Set<String> read =
-        classes.get(Directives.class).getFieldAccessesToSelf().stream()
-            .filter(access -> !access.getOriginOwner().isEquivalentTo(Directives.class))
-            .map(access -> access.getName())
+        classes.stream()
+            .flatMap(type -> type.getFieldAccessesFromSelf().stream())
+            .filter(access -> access.getTarget().getRawType().isEquivalentTo(Directive.class))
+            .filter(
+                access ->
+                    !access.getOrigin().getName().matches("<clinit>|directives")
+                        || !access.getOriginOwner().equals(access.getTargetOwner()))
+            .map(access -> access.getName().toLowerCase(Locale.ROOT).replace('_', '-'))
             .collect(toSet());
-    List<String> unread = new ArrayList<>();
-    for (Field field : Directives.class.getFields()) {
-      Directive<?> directive = (Directive<?>) field.get(null);
-      if (directive.support() == Directive.Support.SUPPORTED
-          && !directive.statement()
-          && !read.contains(field.getName())) {
-        unread.add(directive.name());
-      }
-    }
-    assertThat(unread).isEmpty();
+    assertThat(Directive.all())
+        .filteredOn(each -> each.support() == Directive.Support.SUPPORTED && !each.statement())
+        .map(Directive::name)
+        .isSubsetOf(read);
   }
 
   /** The API is what the library's POM puts into the Javadoc. */
@@ -253,8 +279,7 @@ class ArchitectureTest {
             "io.hydrion",
             "io.hydrion.command..",
             "io.hydrion.server..",
-            "io.hydrion.module.event..",
-            "io.hydrion.module.table..",
+            "io.hydrion.module..",
             "io.hydrion.engine",
             "io.hydrion.cli")
         .should()

@@ -5,7 +5,9 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
+import io.hydrion.engine.Modules;
 import io.hydrion.engine.Server;
+import io.hydrion.module.ServerModule;
 import io.hydrion.server.Backend;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.util.io.Disk;
@@ -16,6 +18,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** Starts embedded servers with parts that only tests replace. */
 public final class TestServers {
@@ -32,7 +35,27 @@ public final class TestServers {
   /** Starts a server whose keys are on the heap. Those of all others are native in tests. */
   public static Hydrion startOnHeap(Config config) {
     return new Hydrion(
-        Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), null, null));
+        Server.start(
+            config,
+            Modules.ALL,
+            Clock.system(),
+            Server.randomGenerator(),
+            new FileDisk(),
+            null,
+            null));
+  }
+
+  public static Hydrion start(
+      Config config, List<ServerModule> modules, @Nullable MetadataQuorum quorum) {
+    return new Hydrion(
+        Server.start(
+            config,
+            modules,
+            Clock.system(),
+            Server.randomGenerator(),
+            new FileDisk(),
+            quorum,
+            null));
   }
 
   public static Hydrion start(Config config, MetadataQuorum quorum) {

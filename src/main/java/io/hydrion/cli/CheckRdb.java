@@ -2,7 +2,7 @@ package io.hydrion.cli;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
-import io.hydrion.engine.ObjectTypes;
+import io.hydrion.engine.Modules;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbFileReader;
@@ -114,7 +114,8 @@ public final class CheckRdb extends Tool {
     private int database = -1;
     private String key = "";
     private boolean isInKey;
-    private final Keyspace scratch = new Keyspace(1, 1, SeededHash.newSeed(), ObjectTypes.ALL);
+    private final Keyspace scratch =
+        new Keyspace(1, 1, SeededHash.newSeed(), Modules.types(Modules.ALL));
     private ValueDraft draft = new ValueDraft(new Settings(Config.defaults()), scratch);
     private String typeName = "";
     private long keys;
@@ -238,7 +239,7 @@ public final class CheckRdb extends Tool {
 
     @Override
     public boolean takesModuleValue(String module, int version) {
-      boolean isKnown = ObjectTypes.ALL.objectType(module, version) != null;
+      boolean isKnown = Modules.types(Modules.ALL).objectType(module, version) != null;
       if (!isKnown) {
         more("Key '" + key + "' has a value of module " + module + ", which is not supported");
       }

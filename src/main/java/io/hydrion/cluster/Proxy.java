@@ -19,12 +19,12 @@ import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.time.Clock;
 import java.util.BitSet;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -49,29 +49,6 @@ final class Proxy {
 
   /** How long a client waits for a node that does not confirm its message. */
   private static final long BROADCAST_MILLIS_MAX = 1000;
-
-  /**
-   * Commands that change connection state. Proxy connections are pooled, so the client must send
-   * these to the right node itself.
-   */
-  private static final Set<String> STAYING =
-      Set.of(
-          "asking",
-          "auth",
-          "client",
-          "event.subscribe",
-          "hello",
-          "monitor",
-          "psubscribe",
-          "punsubscribe",
-          "readonly",
-          "readwrite",
-          "replconf",
-          "restore-asking", // MIGRATE would get its own key back, and then delete it
-          "ssubscribe",
-          "subscribe",
-          "sunsubscribe",
-          "unsubscribe");
 
   private final Cluster cluster;
   private final Scheduler timers;
@@ -345,8 +322,7 @@ final class Proxy {
   }
 
   private static boolean stays(CommandSpec command) {
-    CommandSpec parent = command.parent();
-    return STAYING.contains((parent == null ? command : parent).name());
+    return command.has(CommandTrait.BINDS_CONNECTION);
   }
 
   /** Follows a change of the topology. */

@@ -14,6 +14,8 @@ import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
@@ -36,21 +38,8 @@ final class ScatterGather {
     OwnedBytes merge(List<OwnedBytes> replies, int[] partOfKey);
   }
 
-  /** Commands whose keys may be in any slots. */
-  private static final Map<String, Merge> BY_KEY =
-      Map.of(
-          "del",
-          ScatterGather::sum,
-          "unlink",
-          ScatterGather::sum,
-          "exists",
-          ScatterGather::sum,
-          "touch",
-          ScatterGather::sum,
-          "mget",
-          ScatterGather::inPlace,
-          "json.mget",
-          ScatterGather::inPlace);
+  /** Commands that count their keys, which may be in any slots. */
+  private static final Set<String> COUNTING = Set.of("del", "unlink", "exists", "touch");
 
   /** Commands about all keys. */
   private static final Map<String, Merge> BY_NODE =
@@ -73,9 +62,6 @@ final class ScatterGather {
 
   /** Commands that wait for the client's writes, wherever they went. */
   private static final Set<String> WAITS = Set.of("wait", "waitaof");
-
-  /** Atomic per slot but not overall, so they are split only on request. */
-  private static final Set<String> ATOMIC = Set.of("mset", "json.mset");
 
   private static final String SCAN = "scan";
 
@@ -119,8 +105,17 @@ final class ScatterGather {
    * @param maySplit whether a normally atomic command may be split ({@code cluster-split-commands})
    */
   static boolean canRun(Request request, boolean maySplit) {
-    String name = request.command().name();
-    return isForAll(request) || BY_KEY.containsKey(name) || (maySplit && ATOMIC.contains(name));
+    return isForAll(request) || mergeByKey(request.command(), maySplit) != null;
+  }
+
+  /** How to merge the replies of a command that is split by its keys; null if it cannot be. */
+  private static @Nullable Merge mergeByKey(CommandSpec command, boolean maySplit) {
+    if (command.has(CommandTrait.GATHERS_KEYS)) {
+      return ScatterGather::inPlace;
+    } else if (command.has(CommandTrait.SPLITS_ON_REQUEST)) {
+      return maySplit ? ScatterGather::first : null;
+    }
+    return COUNTING.contains(command.fullName()) ? ScatterGather::sum : null;
   }
 
   /** Whether a part of a command is for slots that are known to be down. */
@@ -151,7 +146,7 @@ final class ScatterGather {
     Topology topology = view.topology();
     ForwardedClient caller = ForwardedClient.of(request.session());
     String name = request.command().fullName();
-    Merge byKey = ATOMIC.contains(name) ? ScatterGather::first : BY_KEY.get(name);
+    Merge byKey = mergeByKey(request.command(), true);
     Merge byNode =
         WAITS.contains(name) ? ScatterGather::least : BY_NODE.getOrDefault(name, CODE.get(name));
     if (name.equals(SCAN)) {

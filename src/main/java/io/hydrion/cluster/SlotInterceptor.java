@@ -16,6 +16,7 @@ import io.hydrion.execution.session.Transaction;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -152,8 +153,8 @@ final class SlotInterceptor implements CommandInterceptor {
         && cluster.hasMajority()) {
       return null;
     }
-    if (request.isRetry() && request.command().fullName().startsWith("event.")) {
-      return null; // the event store has done it; after MOVED, the client would do it again
+    if (request.isRetry() && request.command().has(CommandTrait.EXTERNAL_STATE)) {
+      return null; // it has been done; after MOVED, the client would do it again
     }
     if (request.command().keySpecs().isEmpty() && proxy.awaitsFeeds(request)) {
       return NOT_LISTENING;

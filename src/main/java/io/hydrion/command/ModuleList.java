@@ -1,18 +1,16 @@
 package io.hydrion.command;
 
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Keyspace;
-import io.hydrion.store.object.RedisModule;
-import java.util.List;
+import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.ModuleInfo;
 
 /** The list of modules in the replies of MODULE LIST and HELLO. */
 public final class ModuleList {
   private ModuleList() {}
 
-  public static void write(Keyspace keyspace, RespWriter out) {
-    List<RedisModule> modules = keyspace.types().modules();
-    out.array(modules.size());
-    for (RedisModule module : modules) {
+  public static void write(CommandTable commands, RespWriter out) {
+    out.array(commands.modules().size());
+    for (ModuleInfo module : commands.modules()) {
       out.map(4);
       out.bulk("name");
       out.bulk(module.name());

@@ -1,16 +1,19 @@
 package io.hydrion.config;
 
 import io.hydrion.config.value.OutputBufferLimits;
+import java.lang.reflect.Field;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A directive of redis.conf, as {@link Directives} declares it. Immutable.
+ * A directive of redis.conf, as {@link Directives} or a module declares it. Immutable.
  *
  * @param <T> the type of its value
  */
@@ -44,6 +47,11 @@ public final class Directive<T> {
     REFUSED
   }
 
+  /** A service that adds directives to those of the core. */
+  public interface Provider {
+    List<Directive<?>> directives();
+  }
+
   private final String name;
   private final Kind kind;
 
@@ -53,13 +61,16 @@ public final class Directive<T> {
   private boolean sensitive;
   private boolean hidden;
   private boolean reapplied;
+  private boolean isWrittenFile;
   private boolean notWhileLoading;
-  private final int index;
+
+  /** Its place in the table of all; set when that is built. */
+  private int index = -1;
+
   private final Object defaultValue;
   private final Function<Object, T> reader;
 
-  Directive(int index, String name, Kind kind, String defaultText, Function<Object, T> reader) {
-    this.index = index;
+  Directive(String name, Kind kind, String defaultText, Function<Object, T> reader) {
     this.reader = reader;
     this.name = name;
     this.kind = kind;
@@ -71,7 +82,7 @@ public final class Directive<T> {
     return this;
   }
 
-  Directive<T> immutable() {
+  public Directive<T> immutable() {
     mutability = Mutability.IMMUTABLE;
     return this;
   }
@@ -101,7 +112,7 @@ public final class Directive<T> {
     return this;
   }
 
-  Directive<T> hiddenName() {
+  public Directive<T> hiddenName() {
     hidden = true;
     return this;
   }
@@ -112,6 +123,12 @@ public final class Directive<T> {
    */
   Directive<T> reappliedAlways() {
     reapplied = true;
+    return this;
+  }
+
+  /** It names a file or folder that the server writes, replaces or deletes. */
+  Directive<T> writtenFile() {
+    isWrittenFile = true;
     return this;
   }
 
@@ -128,6 +145,19 @@ public final class Directive<T> {
   /** All directives in the table's order. */
   public static List<Directive<?>> all() {
     return Index.ALL;
+  }
+
+  /** The values of a class's public fields, which must all be static directives. */
+  public static List<Directive<?>> declaredIn(Class<?> holder) {
+    List<Directive<?>> rows = new ArrayList<>();
+    try {
+      for (Field field : holder.getFields()) {
+        rows.add((Directive<?>) field.get(null));
+      }
+    } catch (IllegalAccessException e) {
+      throw new IllegalArgumentException(holder + " is not public", e);
+    }
+    return rows;
   }
 
   /** The directive with this name, which must exist. */
@@ -194,6 +224,10 @@ public final class Directive<T> {
     return index;
   }
 
+  boolean isWrittenFile() {
+    return isWrittenFile;
+  }
+
   boolean reapplied() {
     return reapplied;
   }
@@ -235,8 +269,18 @@ public final class Directive<T> {
 
   /** The complete table, validated: an invalid row prevents the server from starting. */
   private static final class Index {
-    static final List<Directive<?>> ALL = Directives.all();
+    static final List<Directive<?>> ALL = collect();
     static final Map<String, Directive<?>> BY_NAME = build();
+
+    private static List<Directive<?>> collect() {
+      List<Directive<?>> rows = new ArrayList<>(declaredIn(Directives.class));
+      ServiceLoader.load(Provider.class, Directive.class.getClassLoader())
+          .forEach(provider -> rows.addAll(provider.directives()));
+      for (int i = 0; i < rows.size(); i++) {
+        rows.get(i).index = i;
+      }
+      return List.copyOf(rows);
+    }
 
     private static Map<String, Directive<?>> build() {
       Map<String, Directive<?>> byName = new HashMap<>();

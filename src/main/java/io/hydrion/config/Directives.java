@@ -1,5 +1,20 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.DirectiveTypes.bool;
+import static io.hydrion.config.DirectiveTypes.bytes;
+import static io.hydrion.config.DirectiveTypes.choice;
+import static io.hydrion.config.DirectiveTypes.integer;
+import static io.hydrion.config.DirectiveTypes.memoryOrPercent;
+import static io.hydrion.config.DirectiveTypes.number;
+import static io.hydrion.config.DirectiveTypes.octal;
+import static io.hydrion.config.DirectiveTypes.ranges;
+import static io.hydrion.config.DirectiveTypes.row;
+import static io.hydrion.config.DirectiveTypes.statement;
+import static io.hydrion.config.DirectiveTypes.text;
+import static io.hydrion.config.DirectiveTypes.textOrNone;
+import static io.hydrion.config.DirectiveTypes.unsigned;
+import static io.hydrion.config.DirectiveTypes.unsignedBytes;
+
 import io.hydrion.config.Kind.Notation;
 import io.hydrion.config.value.Cidr;
 import io.hydrion.config.value.LogFormat;
@@ -11,15 +26,12 @@ import io.hydrion.config.value.SavePoint;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.config.value.Transport;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Function;
 
 /**
- * Every directive that Redis 8.0 knows, and Hydrion's own, each with its type: name, bounds and
+ * The directives of the core, Redis's and Hydrion's own, each with its type: name, bounds and
  * default are Redis's. Sizes are in bytes; {@code conf/hydrion.conf} explains each directive.
  */
 public final class Directives {
@@ -42,8 +54,6 @@ public final class Directives {
           "list-max-ziplist-value",
           "lua-replicate-commands");
 
-  private static final List<Directive<?>> ROWS = new ArrayList<>();
-
   // ---- statements of a file, which CONFIG GET and CONFIG SET do not know
 
   public static final Directive<String> INCLUDE = statement("include");
@@ -58,7 +68,8 @@ public final class Directives {
   public static final Directive<Integer> PORT = integer("port", 0, 65535, 6379);
   public static final Directive<List<String>> BIND =
       row("bind", new ListKinds.Addresses(), "* -::*", ListKinds.Addresses::addresses);
-  public static final Directive<String> UNIXSOCKET = textOrNone("unixsocket").immutable();
+  public static final Directive<String> UNIXSOCKET =
+      textOrNone("unixsocket").immutable().writtenFile();
   public static final Directive<Integer> UNIXSOCKETPERM =
       octal("unixsocketperm", 0777, 0).immutable();
   public static final Directive<Integer> TCP_BACKLOG =
@@ -107,7 +118,7 @@ public final class Directives {
               "http-max-body-size",
               new Kind.Numeric(Notation.MEMORY, false, 1024, INT_MAX / 8),
               "64mb",
-              Directives::toInt)
+              DirectiveTypes::toInt)
           .hiddenName();
   public static final Directive<Integer> HTTP_TIMEOUT =
       integer("http-timeout", 0, INT_MAX / 1000, 75).hiddenName();
@@ -156,11 +167,11 @@ public final class Directives {
   public static final Directive<Boolean> DAEMONIZE = bool("daemonize", "no").immutable().accepted();
   public static final Directive<String> SUPERVISED =
       choice("supervised", "no", "upstart", "systemd", "auto", "no").immutable().accepted();
-  public static final Directive<String> PIDFILE = textOrNone("pidfile").immutable();
+  public static final Directive<String> PIDFILE = textOrNone("pidfile").immutable().writtenFile();
   public static final Directive<LogLevel> LOGLEVEL =
       choice(
           "loglevel", LogLevel.class, "notice", "debug", "verbose", "notice", "warning", "nothing");
-  public static final Directive<String> LOGFILE = text("logfile", "").immutable();
+  public static final Directive<String> LOGFILE = text("logfile", "").immutable().writtenFile();
   public static final Directive<LogFormat> LOGFILE_FORMAT =
       choice("logfile-format", LogFormat.class, "plain", "plain", "ecs").immutable().hiddenName();
   public static final Directive<Long> LOGFILE_MAX_SIZE =
@@ -170,7 +181,7 @@ public final class Directives {
   public static final Directive<Integer> LOGFILE_MAX_FILES =
       integer("logfile-max-files", 1, 1000, 10).immutable().hiddenName();
   public static final Directive<String> AUDIT_LOGFILE =
-      text("audit-logfile", "").immutable().hiddenName();
+      text("audit-logfile", "").immutable().hiddenName().writtenFile();
   public static final Directive<Boolean> SYSLOG_ENABLED =
       bool("syslog-enabled", "no").immutable().accepted();
   public static final Directive<String> SYSLOG_IDENT =
@@ -252,7 +263,7 @@ public final class Directives {
   // ---- access
 
   public static final Directive<String> REQUIREPASS = textOrNone("requirepass").sensitiveValue();
-  public static final Directive<String> ACLFILE = text("aclfile", "").immutable();
+  public static final Directive<String> ACLFILE = text("aclfile", "").immutable().writtenFile();
   public static final Directive<String> ACL_PUBSUB_DEFAULT =
       choice("acl-pubsub-default", "resetchannels", "allchannels", "resetchannels");
   public static final Directive<Long> ACLLOG_MAX_LEN = number("acllog-max-len", 0, LONG_MAX, 128);
@@ -277,7 +288,7 @@ public final class Directives {
           "maxclients",
           new Kind.Numeric(Notation.DECIMAL, true, 1, UINT_MAX),
           "10000",
-          Directives::toInt);
+          DirectiveTypes::toInt);
   public static final Directive<Integer> MAXCLIENTS_PER_IP =
       integer("maxclients-per-ip", 0, INT_MAX, 0).hiddenName();
   public static final Directive<Integer> MAXCOMMANDS_PER_IP =
@@ -357,7 +368,7 @@ public final class Directives {
           "hz",
           new Kind.Numeric(Notation.DECIMAL, false, 0, INT_MAX, 1, 500),
           "10",
-          Directives::toInt);
+          DirectiveTypes::toInt);
   public static final Directive<Boolean> DYNAMIC_HZ = bool("dynamic-hz", "yes").stored();
   public static final Directive<Integer> ACTIVE_EXPIRE_EFFORT =
       integer("active-expire-effort", 1, 10, 1);
@@ -400,25 +411,6 @@ public final class Directives {
       unsignedBytes("zset-max-listpack-value", 0, LONG_MAX, 64).alias("zset-max-ziplist-value");
   public static final Directive<Long> HLL_SPARSE_MAX_BYTES =
       unsignedBytes("hll-sparse-max-bytes", 0, LONG_MAX, 3000);
-  public static final Directive<Double> BF_ERROR_RATE =
-      row(
-          "bf-error-rate",
-          new Kind.Text(false, Checks::fraction),
-          "0.01",
-          text -> Double.valueOf((String) text));
-  public static final Directive<Integer> BF_INITIAL_SIZE =
-      integer("bf-initial-size", 1, 1 << 30, 100);
-  public static final Directive<Integer> BF_EXPANSION_FACTOR =
-      integer("bf-expansion-factor", 0, 32_768, 2);
-  public static final Directive<Integer> CF_BUCKET_SIZE = integer("cf-bucket-size", 1, 255, 2);
-  public static final Directive<Integer> CF_INITIAL_SIZE =
-      integer("cf-initial-size", 4, 1 << 30, 1024);
-  public static final Directive<Integer> CF_MAX_ITERATIONS =
-      integer("cf-max-iterations", 1, 65_535, 20);
-  public static final Directive<Integer> CF_EXPANSION_FACTOR =
-      integer("cf-expansion-factor", 0, 32_768, 1);
-  public static final Directive<Integer> CF_MAX_EXPANSIONS =
-      integer("cf-max-expansions", 1, 65_536, 32);
   public static final Directive<Long> STREAM_NODE_MAX_ENTRIES =
       number("stream-node-max-entries", 0, LONG_MAX, 100);
   public static final Directive<Long> STREAM_NODE_MAX_BYTES =
@@ -463,11 +455,11 @@ public final class Directives {
       row("save", new ListKinds.Save(), "3600 1 300 100 60 10000", ListKinds.Save::savePoints);
   public static final Directive<Boolean> APPENDONLY = bool("appendonly", "no").notWhileLoading();
   public static final Directive<String> DBFILENAME =
-      text("dbfilename", "dump.rdb", Checks::dbfilename).guarded();
+      text("dbfilename", "dump.rdb", Checks::dbfilename).guarded().writtenFile();
   public static final Directive<String> APPENDFILENAME =
-      text("appendfilename", "appendonly.aof", Checks::appendfilename).immutable();
+      text("appendfilename", "appendonly.aof", Checks::appendfilename).immutable().writtenFile();
   public static final Directive<String> APPENDDIRNAME =
-      text("appenddirname", "appendonlydir", Checks::appenddirname).immutable();
+      text("appenddirname", "appendonlydir", Checks::appenddirname).immutable().writtenFile();
   public static final Directive<String> APPENDFSYNC =
       choice("appendfsync", "everysec", "everysec", "always", "no");
   public static final Directive<String> LOG_FORMAT =
@@ -475,7 +467,7 @@ public final class Directives {
   public static final Directive<Boolean> AOF_CHECKSUMS =
       bool("aof-checksums", "yes").immutable().hiddenName();
   public static final Directive<String> WAL_DIRNAME =
-      text("wal-dirname", "waldir", Checks::appenddirname).immutable().hiddenName();
+      text("wal-dirname", "waldir", Checks::appenddirname).immutable().hiddenName().writtenFile();
   public static final Directive<Integer> WAL_CHECKPOINTS =
       integer("wal-checkpoints", 1, INT_MAX, 1);
   public static final Directive<Boolean> WAL_LOAD_DAMAGED =
@@ -519,19 +511,6 @@ public final class Directives {
       integer("loading-process-events-interval-bytes", 1024, INT_MAX, MIB / 2).hiddenName();
   public static final Directive<Boolean> NO_APPENDFSYNC_ON_REWRITE =
       bool("no-appendfsync-on-rewrite", "no");
-
-  // ---- events
-
-  public static final Directive<String> EVENTS_DIRNAME =
-      text("events-dirname", "events", Checks::appenddirname).immutable().hiddenName();
-  public static final Directive<String> EVENTS_DURABILITY =
-      choice("events-durability", "always", "always", "async", "everysec").immutable().hiddenName();
-  public static final Directive<Integer> EVENTS_SYNC_INTERVAL =
-      integer("events-sync-interval", 1, 60_000, 10).immutable().hiddenName();
-  public static final Directive<Long> EVENTS_SYNC_BYTES =
-      bytes("events-sync-bytes", 1, LONG_MAX, 4 * MIB).immutable().hiddenName();
-  public static final Directive<Integer> TABLE_QUERY_TIMEOUT_MAX =
-      integer("table-query-timeout-max", 1, INT_MAX, 300_000).hiddenName();
 
   // ---- replication
 
@@ -675,100 +654,4 @@ public final class Directives {
       unsignedBytes("cluster-link-sendbuf-limit", 0, ULONG_MAX, 0).stored();
 
   private Directives() {}
-
-  static List<Directive<?>> all() {
-    return List.copyOf(ROWS);
-  }
-
-  private static <T> Directive<T> row(
-      String name, Kind kind, String byDefault, Function<Object, T> reader) {
-    Directive<T> directive = new Directive<>(ROWS.size(), name, kind, byDefault, reader);
-    ROWS.add(directive);
-    return directive;
-  }
-
-  private static Directive<String> statement(String name) {
-    return row(name, new Kind.Statement(), "", String.class::cast);
-  }
-
-  private static Directive<List<Cidr>> ranges(String name) {
-    return row(name, new LimitKinds.Ranges(), "", LimitKinds.Ranges::ranges).hiddenName();
-  }
-
-  private static Directive<Boolean> bool(String name, String byDefault) {
-    return row(name, new Kind.Bool(), byDefault, Boolean.class::cast);
-  }
-
-  private static Directive<String> choice(String name, String byDefault, String... choices) {
-    return row(name, new Kind.Choice(choices), byDefault, String.class::cast);
-  }
-
-  private static <E extends Enum<E>> Directive<E> choice(
-      String name, Class<E> type, String byDefault, String... choices) {
-    return row(
-        name,
-        new Kind.Choice(choices),
-        byDefault,
-        value -> Enum.valueOf(type, ((String) value).toUpperCase(Locale.ROOT).replace('-', '_')));
-  }
-
-  private static Directive<String> text(String name, String byDefault) {
-    return text(name, byDefault, Checks::none);
-  }
-
-  private static Directive<String> text(String name, String byDefault, Kind.Text.Check check) {
-    return row(name, new Kind.Text(false, check), byDefault, String.class::cast);
-  }
-
-  private static Directive<String> textOrNone(String name) {
-    return textOrNone(name, Checks::none);
-  }
-
-  private static Directive<String> textOrNone(String name, Kind.Text.Check check) {
-    return row(name, new Kind.Text(true, check), "", String.class::cast);
-  }
-
-  private static Directive<Integer> integer(String name, long min, long max, long byDefault) {
-    return row(
-        name,
-        new Kind.Numeric(Notation.DECIMAL, false, min, max),
-        Long.toString(byDefault),
-        Directives::toInt);
-  }
-
-  private static Directive<Integer> octal(String name, long max, long byDefault) {
-    return row(
-        name,
-        new Kind.Numeric(Notation.OCTAL, true, 0, max),
-        Long.toOctalString(byDefault),
-        Directives::toInt);
-  }
-
-  private static Integer toInt(Object value) {
-    return (int) Math.min((Long) value, INT_MAX);
-  }
-
-  private static Directive<Long> number(String name, long min, long max, long byDefault) {
-    return number(name, new Kind.Numeric(Notation.DECIMAL, false, min, max), byDefault);
-  }
-
-  private static Directive<Long> unsigned(String name, long min, long max, long byDefault) {
-    return number(name, new Kind.Numeric(Notation.DECIMAL, true, min, max), byDefault);
-  }
-
-  private static Directive<Long> bytes(String name, long min, long max, long byDefault) {
-    return number(name, new Kind.Numeric(Notation.MEMORY, false, min, max), byDefault);
-  }
-
-  private static Directive<Long> unsignedBytes(String name, long min, long max, long byDefault) {
-    return number(name, new Kind.Numeric(Notation.MEMORY, true, min, max), byDefault);
-  }
-
-  private static Directive<Long> memoryOrPercent(String name, long min, long max, long byDefault) {
-    return number(name, new Kind.Numeric(Notation.MEMORY_OR_PERCENT, false, min, max), byDefault);
-  }
-
-  private static Directive<Long> number(String name, Kind kind, long byDefault) {
-    return row(name, kind, Long.toString(byDefault), Long.class::cast);
-  }
 }

@@ -1,22 +1,14 @@
 package io.hydrion.config;
 
-import static io.hydrion.config.Directives.ACLFILE;
-import static io.hydrion.config.Directives.APPENDDIRNAME;
-import static io.hydrion.config.Directives.APPENDFILENAME;
 import static io.hydrion.config.Directives.AUDIT_LOGFILE;
-import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
-import static io.hydrion.config.Directives.EVENTS_DIRNAME;
 import static io.hydrion.config.Directives.LOGFILE;
-import static io.hydrion.config.Directives.PIDFILE;
 import static io.hydrion.config.Directives.TLS_CA_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CLIENT_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CLIENT_KEY_FILE;
 import static io.hydrion.config.Directives.TLS_KEY_FILE;
-import static io.hydrion.config.Directives.UNIXSOCKET;
-import static io.hydrion.config.Directives.WAL_DIRNAME;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,25 +28,11 @@ final class KeyFiles {
           TLS_CLIENT_CERT_FILE,
           TLS_CA_CERT_FILE);
 
-  /** The files and folders that the server writes, replaces or deletes. */
-  private static final List<Directive<String>> WRITTEN =
-      List.of(
-          LOGFILE,
-          AUDIT_LOGFILE,
-          PIDFILE,
-          UNIXSOCKET,
-          ACLFILE,
-          DBFILENAME,
-          APPENDFILENAME,
-          APPENDDIRNAME,
-          WAL_DIRNAME,
-          EVENTS_DIRNAME);
-
   private KeyFiles() {}
 
   /** Whether a change of this directive can cause a {@link #conflict}. */
   static boolean dependOn(Directive<?> directive) {
-    return directive == DIR || KEYS.contains(directive) || WRITTEN.contains(directive);
+    return directive == DIR || KEYS.contains(directive) || directive.isWrittenFile();
   }
 
   /**
@@ -64,8 +42,10 @@ final class KeyFiles {
    */
   static @Nullable String conflict(Object[] values, Object[] startValues) {
     for (Directive<String> key : KEYS) {
-      for (Directive<String> written : WRITTEN) {
-        if (destroys(written, key, values, values) || destroys(written, key, values, startValues)) {
+      for (Directive<?> written : Directive.all()) {
+        if (written.isWrittenFile()
+            && (destroys(written, key, values, values)
+                || destroys(written, key, values, startValues))) {
           return "'" + written.name() + "' would overwrite the file of '" + key.name() + "'";
         }
       }
@@ -74,7 +54,7 @@ final class KeyFiles {
   }
 
   private static boolean destroys(
-      Directive<String> written, Directive<String> key, Object[] values, Object[] keyBase) {
+      Directive<?> written, Directive<String> key, Object[] values, Object[] keyBase) {
     String writtenName = (String) values[written.index()];
     String keyName = (String) values[key.index()];
     if (writtenName.isEmpty() || keyName.isEmpty()) {

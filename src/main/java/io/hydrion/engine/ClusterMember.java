@@ -49,6 +49,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -116,18 +117,19 @@ final class ClusterMember implements AutoCloseable {
   /** What must make progress for a node to keep its lease. */
   private static List<Watchdog.Part> vitalParts(Engine engine, RespServer server) {
     Journal journal = engine.context.journal();
-    return List.of(
-        new Watchdog.Part(
-            "Its append log",
-            () -> journal.log() instanceof AppendLog log ? log.oldestTask() : Watchdog.IDLE,
-            () ->
-                Watchdog.DISK_TIMEOUT_MILLIS
-                    + (journal.log() instanceof AppendLog log
-                        ? log.pendingBytes() / DISK_BYTES_PER_MILLI
-                        : 0)),
-        new Watchdog.Part(
-            "Its event store", engine.events::currentTurn, () -> Watchdog.DISK_TIMEOUT_MILLIS),
-        new Watchdog.Part("One of its event loops", server::pingLoops, () -> LOOP_TIMEOUT_MILLIS));
+    Stream<Watchdog.Part> core =
+        Stream.of(
+            new Watchdog.Part(
+                "Its append log",
+                () -> journal.log() instanceof AppendLog log ? log.oldestTask() : Watchdog.IDLE,
+                () ->
+                    Watchdog.DISK_TIMEOUT_MILLIS
+                        + (journal.log() instanceof AppendLog log
+                            ? log.pendingBytes() / DISK_BYTES_PER_MILLI
+                            : 0)),
+            new Watchdog.Part(
+                "One of its event loops", server::pingLoops, () -> LOOP_TIMEOUT_MILLIS));
+    return Stream.concat(core, engine.modules.livenessChecks.stream()).toList();
   }
 
   /** Wrong proofs count as failed logins of nodes. */

@@ -61,22 +61,10 @@ import io.hydrion.command.zset.SortedSetCommands;
 import io.hydrion.command.zset.SortedSetPops;
 import io.hydrion.command.zset.SortedSetRanges;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.module.event.service.EventCommands;
-import io.hydrion.module.json.service.JsonArrayCommands;
-import io.hydrion.module.json.service.JsonReadCommands;
-import io.hydrion.module.json.service.JsonScalarCommands;
-import io.hydrion.module.json.service.JsonWriteCommands;
-import io.hydrion.module.sketch.service.BloomCommands;
-import io.hydrion.module.sketch.service.CountMinCommands;
-import io.hydrion.module.sketch.service.CuckooCommands;
-import io.hydrion.module.sketch.service.TDigestCommands;
-import io.hydrion.module.sketch.service.TopKCommands;
-import io.hydrion.module.table.service.CodecCommands;
-import io.hydrion.module.table.service.TableCommands;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** All command families. */
+/** The command families of the core, and those of the server's modules. */
 public final class Commands {
   private Commands() {}
 
@@ -98,11 +86,6 @@ public final class Commands {
             HashExpiryCommands.TABLE,
             HyperLogLogCommands.TABLE,
             ThrottleCommand.TABLE,
-            BloomCommands.TABLE,
-            CuckooCommands.TABLE,
-            CountMinCommands.TABLE,
-            TopKCommands.TABLE,
-            TDigestCommands.TABLE,
             GeoCommands.TABLE,
             SortCommand.TABLE,
             SortedSetCommands.TABLE,
@@ -123,10 +106,6 @@ public final class Commands {
             ArrayInsertion.TABLE,
             ArraySearch.TABLE,
             ArrayAggregation.TABLE,
-            JsonReadCommands.TABLE,
-            JsonWriteCommands.TABLE,
-            JsonScalarCommands.TABLE,
-            JsonArrayCommands.TABLE,
             StreamCommands.TABLE,
             StreamReadCommands.TABLE,
             StreamGroupCommands.TABLE,
@@ -139,7 +118,7 @@ public final class Commands {
                     engine.context,
                     engine.replication,
                     engine.transactions,
-                    engine.events,
+                    engine.modules::resetClient,
                     engine.admission,
                     engine::cluster)
                 .table(),
@@ -157,7 +136,6 @@ public final class Commands {
                     engine.context,
                     engine.replication,
                     engine.persistence.loading(),
-                    engine.events,
                     engine::cluster,
                     engine::migrations)
                 .table(),
@@ -165,9 +143,6 @@ public final class Commands {
                     engine.context.settings(), engine.replication, engine.persistence.durability())
                 .table(),
             new PubSubCommands(engine.context.pubSub(), engine::cluster).table(),
-            new EventCommands(engine.events).table(),
-            new TableCommands(engine.tables, engine::cluster).table(),
-            new CodecCommands(engine.tables).table(),
             new TransactionCommands(engine.transactions).table(),
             new ServerCommands(engine.persistence.rdbSaver()).table(),
             new StoreCommands(engine.context.settings(), engine::cluster, engine::migrations)
@@ -187,7 +162,8 @@ public final class Commands {
             new DiagnosticCommands(engine.sources).table(),
             new HotKeysCommands(engine.context.telemetry()).table(),
             new DebugCommands(engine.context, engine.persistence, engine.replication, engine.expiry)
-                .table())
+                .table(),
+            engine.modules.commands)
         .flatMap(List::stream)
         .toList();
   }

@@ -11,7 +11,6 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
-import io.hydrion.module.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.log.PersistenceBackends;
@@ -196,7 +195,7 @@ final class DataEncryption {
     }
     List<String> directories = new ArrayList<>(PersistenceBackends.directoryNames(settings));
     directories.add(SetAsideFiles.DIRECTORY);
-    directories.addAll(EventService.directoryNames(settings));
+    Modules.ALL.forEach(module -> directories.addAll(module.directories(settings)));
     if (settings.get(CLUSTER_ENABLED)) {
       directories.add(ClusterMember.DIRECTORY);
     }

@@ -65,10 +65,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.memory.VirtualMemory;
-import io.hydrion.module.event.service.ClusterEvents;
-import io.hydrion.module.event.service.EventService;
-import io.hydrion.module.event.store.ReadMemory;
-import io.hydrion.module.table.service.TableService;
+import io.hydrion.module.ServerModule;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.DatasetPurge;
@@ -91,6 +88,7 @@ import io.hydrion.server.Backend;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.policy.RedisPolicy;
+import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
 import io.hydrion.util.io.Addresses;
@@ -125,14 +123,13 @@ public final class Engine implements AutoCloseable {
   final Persistence persistence;
   final Replication replication;
   final Shutdown shutdown;
-  final EventService events;
-  final TableService tables;
+  final LoadedModules modules;
   final DiskPurge purge;
   final ClientLifecycle clients;
   final InfoSources sources;
   final MetricHistory history;
+  final Cron cron = new Cron("hydrion-cron");
 
-  private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
   private final Eviction eviction;
   private final Reclaimer reclaimer;
@@ -153,16 +150,17 @@ public final class Engine implements AutoCloseable {
       Map<String, String> renamed,
       Clock clock,
       RandomGenerator random) {
-    this(settings, families, renamed, clock, random, new FileDisk(), null);
+    this(settings, Modules.ALL, families, renamed, clock, random, new FileDisk(), null);
   }
 
   /**
-   * As above, on the caller's disks.
+   * As above, with these modules, and on the caller's disks.
    *
    * @param memory where keys are stored; null: on the Java heap
    */
   public Engine(
       Settings settings,
+      List<ServerModule> withModules,
       Function<Engine, ? extends Collection<CommandDefinition>> families,
       Map<String, String> renamed,
       Clock clock,
@@ -170,7 +168,9 @@ public final class Engine implements AutoCloseable {
       Disk disk,
       @Nullable VirtualMemory memory) {
     tls = new Tls(settings, clock);
-    context = context(settings, clock, random, disk, new SlabAllocator(memory));
+    context =
+        context(
+            settings, Modules.types(withModules), clock, random, disk, new SlabAllocator(memory));
     AuditLog audit = context.audit();
     tls.onRefusal(
         (address, reason) ->
@@ -221,18 +221,7 @@ public final class Engine implements AutoCloseable {
             pause,
             replication.replicas(),
             scripts);
-    events =
-        new EventService(
-            settings,
-            clock,
-            context.journal(),
-            replication,
-            pause,
-            disk,
-            new ReadMemory(context.budget().work()),
-            context.clientMemory(),
-            context.budget());
-    tables = new TableService(clock, context.budget());
+    modules = new LoadedModules(withModules, this, disk);
     purge =
         new DiskPurge(
             () ->
@@ -240,7 +229,7 @@ public final class Engine implements AutoCloseable {
                     .catchUp(cron)
                     .thenCombine(completedFuture(tiering.expire()), Boolean::logicalAnd),
             this::migrations,
-            events,
+            modules.purges,
             replication,
             new DatasetPurge(
                 settings, disk, persistence, List.of(Replication.BACKLOG_FILE), tiering::purge));
@@ -250,7 +239,7 @@ public final class Engine implements AutoCloseable {
             executor,
             transactions,
             pause,
-            session -> events.subscriptions().forget(session),
+            modules::resetClient,
             replication.replicas()::forget);
     sources =
         new InfoSources(
@@ -265,9 +254,8 @@ public final class Engine implements AutoCloseable {
             scripts,
             persistence,
             replication,
-            events::isWritable,
-            events::isDamaged,
-            tables.gpu()::status,
+            modules.info,
+            modules.healthChecks,
             this::cluster);
     history = new MetricHistory(sources);
     Dispatcher dispatcher =
@@ -297,14 +285,18 @@ public final class Engine implements AutoCloseable {
   }
 
   private ServerContext context(
-      Settings settings, Clock clock, RandomGenerator random, Disk disk, SlabAllocator slabs) {
+      Settings settings,
+      ValueTypes types,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      SlabAllocator slabs) {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed =
         TierDirectory.savedSeed(settings, disk)
             .orElseGet(() -> Long.getLong("hydrion.hash.seed", SeededHash.newSeed()));
     Keyspace keyspace =
-        new Keyspace(
-            Stripes.shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL, slabs);
+        new Keyspace(Stripes.shardCount(settings), settings.get(DATABASES), seed, types, slabs);
     Stripes.follow(settings, keyspace);
     MemoryBudget budget = new MemoryBudget(slabs, clock);
     budget.setLimits(settings.get(MAXMEMORY), settings.get(WORK_MEMORY));
@@ -393,13 +385,6 @@ public final class Engine implements AutoCloseable {
     tiering.start(memoryThread);
     context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
-    cron.every(
-        EventService.RETRY_MILLIS,
-        () -> {
-          if (!persistence.loading().isRunning()) { // until then, it may yet join a cluster
-            events.retryOpen();
-          }
-        });
     cron.every(MetricHistory.PERIOD_MILLIS, history::sample);
     startBudget();
     persistence.rdbSaver().start();
@@ -426,8 +411,6 @@ public final class Engine implements AutoCloseable {
     budget.register(Part.STORES, context.keyspace().stores()::overhead);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
     budget.register(Part.USERS, context.users()::memory);
-    budget.register(Part.EVENTS, events::indexMemory);
-    budget.register(Part.APPENDS, events::appendsMemory);
     budget.register(
         Part.BACKLOG,
         () -> Math.min(replication.history().memory(), settings.get(REPL_BACKLOG_SIZE)));
@@ -512,7 +495,7 @@ public final class Engine implements AutoCloseable {
     if (replication.isStale()) {
       return Errors.STALE;
     }
-    return joined != null && joined.unready() instanceof String error ? error : events.fault();
+    return joined != null && joined.unready() instanceof String error ? error : modules.unready();
   }
 
   /**
@@ -535,9 +518,6 @@ public final class Engine implements AutoCloseable {
             pause,
             transport);
     cluster = joined;
-    ClusterEvents streams = new ClusterEvents(events, this::migrations, joined);
-    events.setPeers(streams);
-    cron.every(ClusterEvents.POLL_MILLIS, streams::poll);
     migrations =
         new SlotMigrations(
             new MigrationContext(
@@ -552,7 +532,7 @@ public final class Engine implements AutoCloseable {
                 persistence.rdbSaver(),
                 persistence.durability(),
                 replication,
-                streams,
+                modules.migration.join(joined, this::migrations),
                 cron));
   }
 
@@ -621,8 +601,7 @@ public final class Engine implements AutoCloseable {
     replication.close();
     executor.close();
     purge.close();
-    events.close();
-    tables.close();
+    modules.close();
     tiering.close();
     persistence.rdbSaver().close();
     checkpointTierAtEnd();

@@ -72,7 +72,8 @@ public final class Exposure {
     DeclaredStores.check(settings);
     Exposure exposure = new Exposure(settings);
     Engine engine =
-        Server.newEngine(settings, Clock.system(), Server.randomGenerator(), new FileDisk(), null);
+        Server.newEngine(
+            settings, Modules.ALL, Clock.system(), Server.randomGenerator(), new FileDisk(), null);
     try {
       if (settings.get(CLUSTER_ENABLED)) {
         ClusterMember.requireSecret(engine);

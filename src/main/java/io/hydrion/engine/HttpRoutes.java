@@ -1,8 +1,6 @@
 package io.hydrion.engine;
 
 import io.hydrion.command.info.InfoSections;
-import io.hydrion.module.event.http.EventGrpc;
-import io.hydrion.module.event.http.EventRoutes;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.routes.CacheRoutes;
@@ -17,9 +15,11 @@ import io.hydrion.server.http.routes.StoreRoutes;
 import io.hydrion.server.http.routes.TransactionRoutes;
 import io.vertx.ext.web.Router;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
-/** All paths and gRPC services of the HTTP port; add new ones here. */
+/** The paths of the HTTP port: those of the core, and those of the server's modules. */
 final class HttpRoutes {
   /** Paths that are not treated as commands when no route serves the request's method. */
   private static final List<String> NO_COMMANDS =
@@ -30,9 +30,6 @@ final class HttpRoutes {
           "/cache/*",
           "/stores",
           "/stores/*",
-          "/streams/:id",
-          "/streams/:id/snapshot",
-          "/all",
           "/cluster/members",
           "/console/*",
           "/metrics",
@@ -49,14 +46,12 @@ final class HttpRoutes {
 
   private static void mount(Router router, HttpGateway gateway, Engine engine) {
     RedisRoutes redis = new RedisRoutes(gateway);
-    List<Routes> all =
+    List<Routes> core =
         List.of(
             redis,
             new CacheRoutes(gateway),
             new StoreRoutes(gateway),
             new TransactionRoutes(gateway),
-            new EventGrpc(gateway, engine.events),
-            new EventRoutes(gateway, engine.events),
             new MessageRoutes(gateway),
             new MetricsRoutes(
                 gateway, (user, out) -> InfoSections.reportAll(engine.sources, user::maySee, out)),
@@ -64,8 +59,11 @@ final class HttpRoutes {
             new ClusterRoutes(gateway, engine::cluster),
             new ConsoleRoutes(),
             new StatusRoutes(gateway));
+    List<Routes> all = new ArrayList<>(core);
+    engine.modules.routes.forEach(routes -> all.add(routes.apply(gateway)));
     all.forEach(routes -> routes.mount(router));
-    NO_COMMANDS.forEach(path -> router.route(path).handler(context -> context.fail(405)));
+    Stream.concat(NO_COMMANDS.stream(), all.stream().flatMap(routes -> routes.reserved().stream()))
+        .forEach(path -> router.route(path).handler(context -> context.fail(405)));
     redis.mountPaths(router);
   }
 }

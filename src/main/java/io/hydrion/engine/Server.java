@@ -19,6 +19,7 @@ import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.memory.NativeMemory;
 import io.hydrion.memory.VirtualMemory;
+import io.hydrion.module.ServerModule;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.resp.RespServer;
 import io.hydrion.util.OptionalDependency;
@@ -92,6 +93,7 @@ public final class Server implements AutoCloseable {
     FileLimit.apply(settings, ProcessStats.openFilesMax());
     return listen(
         settings,
+        Modules.ALL,
         Clock.system(),
         randomGenerator(),
         new FileDisk(),
@@ -118,19 +120,22 @@ public final class Server implements AutoCloseable {
       @Nullable MetadataQuorum quorum) {
     // Tests set it, so that their servers store keys as a process does.
     boolean isNative = Boolean.getBoolean("hydrion.nativeMemory");
-    return start(config, clock, random, disk, quorum, isNative ? NativeMemory.open() : null);
+    return start(
+        config, Modules.ALL, clock, random, disk, quorum, isNative ? NativeMemory.open() : null);
   }
 
-  /** As above, with its keys in this memory; null: on the Java heap. */
+  /** As above, with these modules, and its keys in this memory; null: on the Java heap. */
   public static Server start(
       Config config,
+      List<ServerModule> modules,
       Clock clock,
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum,
       @Nullable VirtualMemory memory) {
     config.warnings().forEach(LOG::warn);
-    Server server = listen(new Settings(config), clock, random, disk, false, quorum, memory);
+    Server server =
+        listen(new Settings(config), modules, clock, random, disk, false, quorum, memory);
     boolean started = false;
     try {
       if (!server.load()) {
@@ -151,12 +156,14 @@ public final class Server implements AutoCloseable {
   /** The parts of a server, which have neither ports nor files yet. */
   static Engine newEngine(
       Settings settings,
+      List<ServerModule> modules,
       Clock clock,
       RandomGenerator random,
       Disk disk,
       @Nullable VirtualMemory memory) {
     return new Engine(
         settings,
+        modules,
         parts -> commands(settings, parts),
         renamed(settings),
         clock,
@@ -167,6 +174,7 @@ public final class Server implements AutoCloseable {
 
   private static Server listen(
       Settings settings,
+      List<ServerModule> modules,
       Clock clock,
       RandomGenerator random,
       Disk plainDisk,
@@ -178,7 +186,7 @@ public final class Server implements AutoCloseable {
     Engine engine;
     try {
       disk = DataEncryption.open(settings, plainDisk, isProcess);
-      engine = newEngine(settings, clock, random, disk, memory);
+      engine = newEngine(settings, modules, clock, random, disk, memory);
     } finally {
       Uninterruptibles.run(preload::join);
     }

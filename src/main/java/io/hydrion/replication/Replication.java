@@ -137,13 +137,16 @@ public final class Replication implements AutoCloseable {
 
   // ---- the parts
 
-  /** Sets what is replicated besides the keys. */
+  /** Sets what is replicated besides the keys, once. */
   public void setReplicatedState(ReplicatedState value) {
+    if (replicatedState != ReplicatedState.NONE) {
+      throw new IllegalStateException("only one module can replicate data beside the keys");
+    }
     replicatedState = value;
     replicas.setReplicatedState(value);
   }
 
-  ReplicatedState replicatedState() {
+  public ReplicatedState replicatedState() {
     return replicatedState;
   }
 

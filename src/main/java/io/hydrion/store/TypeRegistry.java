@@ -1,9 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import java.util.List;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The types of values that a keyspace can hold. */
@@ -22,13 +20,5 @@ public interface TypeRegistry {
       }
     }
     return null;
-  }
-
-  /** The modules of Redis whose types these are. */
-  default List<RedisModule> modules() {
-    return objectTypes().stream()
-        .flatMap(type -> Stream.ofNullable(type.module()))
-        .distinct()
-        .toList();
   }
 }

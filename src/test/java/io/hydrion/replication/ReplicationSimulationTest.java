@@ -6,6 +6,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
+import io.hydrion.engine.Modules;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestClient;
@@ -66,6 +67,7 @@ class ReplicationSimulationTest {
       engine =
           new Engine(
               new Settings(config),
+              Modules.ALL,
               Commands::all,
               Map.of(),
               network,

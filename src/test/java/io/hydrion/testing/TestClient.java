@@ -7,6 +7,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
+import io.hydrion.engine.Modules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
@@ -53,6 +54,7 @@ public final class TestClient implements ClientOutput {
   public static Engine newEngine(Clock clock, @Nullable VirtualMemory memory) {
     return new Engine(
         new Settings(Config.defaults()),
+        Modules.ALL,
         Commands::all,
         Map.of(),
         clock,

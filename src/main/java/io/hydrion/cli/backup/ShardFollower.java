@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.value.StoreDefinition;
-import io.hydrion.engine.ObjectTypes;
+import io.hydrion.engine.Modules;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -171,7 +171,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
 
   @Override
   public void moduleType(String name, int version) throws IOException {
-    if (ObjectTypes.ALL.objectType(name, version) == null) {
+    if (Modules.types(Modules.ALL).objectType(name, version) == null) {
       throw new TransferException(
           "the source has a key of the module type '%s' version %s, which is not supported"
               .formatted(name, version));

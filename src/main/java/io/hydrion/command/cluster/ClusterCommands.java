@@ -26,6 +26,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Partition;
@@ -103,13 +104,16 @@ public final class ClusterCommands {
   public List<CommandDefinition> table() {
     return List.of(
         connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .run(onNode(ClusterCommands::asking)),
         connection(
                 "READONLY",
                 LOADING | STALE | FAST,
                 "Lets this connection read from a replica of a cluster.")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .run(onNode((cluster, request, out) -> readFromReplicas(request, true, out))),
         connection("READWRITE", LOADING | STALE | FAST, "Ends what READONLY began.")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .run(onNode((cluster, request, out) -> readFromReplicas(request, false, out))),
         cluster());
   }

@@ -19,6 +19,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -119,6 +120,7 @@ public final class ClientCommands {
   private CommandDefinition client() {
     CommandDefinition container =
         row("CLIENT", -2, "connection", "2.4.0", 0, "")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Manages client connections.")
             .container();
     own(container);

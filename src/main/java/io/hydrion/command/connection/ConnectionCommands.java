@@ -15,10 +15,10 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
-import io.hydrion.module.event.service.EventService;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.Replication;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.User;
@@ -26,6 +26,7 @@ import io.hydrion.security.acl.Users;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.util.Version;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +35,7 @@ public final class ConnectionCommands {
   private final ServerContext context;
   private final Replication replication;
   private final Transactions transactions;
-  private final EventService events;
+  private final Consumer<Session> onReset;
   private final AdmissionControl admission;
   private final Supplier<@Nullable Cluster> cluster;
 
@@ -42,14 +43,14 @@ public final class ConnectionCommands {
       ServerContext context,
       Replication replication,
       Transactions transactions,
-      EventService events,
+      Consumer<Session> onReset,
       AdmissionControl admission,
       Supplier<@Nullable Cluster> cluster) {
     this.cluster = cluster;
     this.context = context;
     this.replication = replication;
     this.transactions = transactions;
-    this.events = events;
+    this.onReset = onReset;
     this.admission = admission;
   }
 
@@ -67,6 +68,7 @@ public final class ConnectionCommands {
                 NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
                 "[username]^6.0.0 password")
             .complexity("O(N), N = passwords of the user")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Authenticates the connection with a password or a user name and password.")
             .history("6.0.0", "takes a user name in front of the password")
             .run(this::auth),
@@ -84,6 +86,7 @@ public final class ConnectionCommands {
                 NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
                 "arguments=[protover [AUTH username password] [SETNAME clientname]]")
             .complexity("O(1)")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Selects the protocol version, and can log in and name the connection.")
             .history("6.2.0", "works without a protocol version and then only reports")
             .run(this::hello),
@@ -272,7 +275,7 @@ public final class ConnectionCommands {
     out.bulk("role");
     out.bulk(replication.link() == null ? "master" : "replica");
     out.bulk("modules");
-    ModuleList.write(context.keyspace(), out);
+    ModuleList.write(context.commands(), out);
   }
 
   private static void ping(Request request, RespWriter out) {
@@ -303,7 +306,7 @@ public final class ConnectionCommands {
     context.telemetry().monitors().remove(session);
     transactions.discard(session);
     context.pubSub().forget(session);
-    events.subscriptions().forget(session);
+    onReset.accept(session);
     context.tracking().disable(session);
     session.selectDatabase(0);
     request.db().select(0);

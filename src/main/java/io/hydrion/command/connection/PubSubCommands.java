@@ -11,6 +11,7 @@ import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;
@@ -51,6 +52,7 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
                 "pattern=<pattern> [...]")
             .complexity("O(N), N = patterns this client has")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to channels that match patterns.")
             .run((request, out) -> subscribe(request, PubSub.Kind.PATTERN, out)),
         row(
@@ -71,6 +73,7 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
                 "[pattern [pattern ...]]")
             .complexity("O(N+M), N = patterns this client has, M = patterns of all clients")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from patterns.")
             .run((request, out) -> unsubscribe(request, PubSub.Kind.PATTERN, out)),
         row(
@@ -93,6 +96,7 @@ public final class PubSubCommands {
                 "shardchannel [shardchannel ...]")
             .keys(1, -1, 1, "NOT_KEY")
             .complexity("O(N), N = shard channels named")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to shard channels.")
             .run(this::ssubscribe),
         row(
@@ -103,6 +107,7 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
                 "channel [channel ...]")
             .complexity("O(N), N = channels named")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to channels.")
             .run(this::subscribe),
         row(
@@ -114,6 +119,7 @@ public final class PubSubCommands {
                 "[shardchannel [shardchannel ...]]")
             .keys(1, -1, 1, "NOT_KEY")
             .complexity("O(N), N = shard channels left")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from shard channels.")
             .run((request, out) -> unsubscribe(request, PubSub.Kind.SHARD_CHANNEL, out)),
         row(
@@ -124,6 +130,7 @@ public final class PubSubCommands {
                 PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
                 "[channel [channel ...]]")
             .complexity("O(N), N = channels left")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from channels.")
             .run(this::unsubscribe),
         pubsub());

@@ -14,6 +14,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -65,6 +66,7 @@ public final class DiagnosticCommands {
         latency(),
         memory(),
         row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Streams every command that the server runs.")
             .run(this::monitor));
   }

@@ -1,10 +1,11 @@
 package io.hydrion.command.info;
 
-import static io.hydrion.command.info.HealthWarning.critical;
-import static io.hydrion.command.info.HealthWarning.warning;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.MIN_REPLICAS_MAX_LAG;
 import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
+import static io.hydrion.execution.metrics.HealthWarning.REPAIR_DISK;
+import static io.hydrion.execution.metrics.HealthWarning.critical;
+import static io.hydrion.execution.metrics.HealthWarning.warning;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.ClusterHealth;
@@ -12,8 +13,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.module.event.segment.DiskHealth;
-import io.hydrion.module.table.gpu.GpuStatus;
+import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.protocol.RespWriter;
@@ -29,11 +29,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** The reply of INFO.WARNINGS: what is wrong with this server now, and what to do about it. */
 final class HealthReport {
-  private static final String REPAIR_DISK =
-      "Make room on the disk or repair it. The server's log has the error.";
 
   /** A replica acknowledges once a second. */
   private static final long SILENT_MILLIS = 10_000;
@@ -62,6 +61,7 @@ final class HealthReport {
     found.addAll(LatencyReport.warnings(context));
     refusals(history);
     resources();
+    sources.moduleChecks().forEach(check -> Stream.ofNullable(check.get()).forEach(found::add));
     found.sort(Comparator.comparing(warning -> !warning.isCritical()));
   }
 
@@ -91,15 +91,6 @@ final class HealthReport {
     if (!log.aofRewriter().stats().lastWorked()) {
       String problem = "The last rewrite of the append log has failed, so the log keeps growing.";
       found.add(warning("rewrite-failed", problem, REPAIR_DISK + " Then run BGREWRITEAOF."));
-    }
-    if (sources.areEventsDamaged().getAsBoolean()) {
-      found.add(
-          critical(
-              "events-damaged",
-              "Files of the event store are damaged.",
-              "The server's log names them. " + DiskHealth.REMEDY));
-    } else if (!sources.areEventsWritable().getAsBoolean()) {
-      found.add(critical("events-failed", "Events cannot be written.", REPAIR_DISK));
     }
     if (!context.audit().status().isWritable()) {
       found.add(critical("audit-failed", "The audit log cannot be written.", REPAIR_DISK));
@@ -225,14 +216,6 @@ final class HealthReport {
               "clients-near-limit",
               clients + " of " + most + " connections are in use.",
               "Look for leaked connections with CLIENT LIST, or raise maxclients."));
-    }
-    GpuStatus gpu = sources.gpu().get();
-    if (gpu.state() == GpuStatus.State.FAILED) {
-      found.add(
-          warning(
-              "gpu-failed",
-              "The GPU has been turned off, so queries run on the CPU: " + gpu.reason(),
-              "Check the device and its driver, and restart the server."));
     }
   }
 

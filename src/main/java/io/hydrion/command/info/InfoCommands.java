@@ -12,10 +12,9 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
-import java.util.EnumSet;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
 
 /** INFO: the state and statistics of the server. */
 public final class InfoCommands {
@@ -68,17 +67,9 @@ public final class InfoCommands {
   }
 
   private void info(Request request, RespWriter out) {
-    Set<InfoSections.Section> wanted = EnumSet.noneOf(InfoSections.Section.class);
-    if (request.argc() == 1) {
-      wanted.addAll(InfoSections.DEFAULT);
-    }
+    List<String> wanted = new ArrayList<>(request.argc() == 1 ? List.of("default") : List.of());
     for (int i = 1; i < request.argc(); i++) {
-      String name = request.text(i).toLowerCase(Locale.ROOT);
-      switch (name) {
-        case "default" -> wanted.addAll(InfoSections.DEFAULT);
-        case "all", "everything" -> wanted.addAll(InfoSections.ALL);
-        default -> InfoSections.named(name).ifPresent(wanted::add);
-      }
+      wanted.add(request.text(i, 64).toLowerCase(Locale.ROOT));
     }
     InfoText info = new InfoText();
     new InfoSections(sources, Authorization.visibleDatabases(request), info).report(wanted);

@@ -20,6 +20,8 @@ import io.hydrion.command.replication.ReplicationReport;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.execution.metrics.InfoSection;
+import io.hydrion.execution.metrics.InfoSection.Shown;
 import io.hydrion.execution.metrics.InstantaneousMetrics;
 import io.hydrion.execution.metrics.InstantaneousMetrics.Counter;
 import io.hydrion.execution.metrics.LatencyHistogram;
@@ -33,7 +35,6 @@ import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
-import io.hydrion.module.table.gpu.GpuStatus;
 import io.hydrion.persistence.lifecycle.AofRewriter;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
@@ -41,6 +42,7 @@ import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.ModuleInfo;
 import io.hydrion.replication.Replicas;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Scripts;
@@ -53,56 +55,28 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.ProcessStats;
-import io.hydrion.util.text.Printable;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryUsage;
 import java.nio.file.Path;
-import java.util.Arrays;
-import java.util.EnumSet;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the state of the server for INFO and for Prometheus. */
 public final class InfoSections {
-  /** The sections in their order. */
-  enum Section {
-    SERVER,
-    CLIENTS,
-    MEMORY,
-    PERSISTENCE,
-    THREADS,
-    STATS,
-    REPLICATION,
-    CPU,
-    MODULES,
-    COMMANDSTATS,
-    ERRORSTATS,
-    LATENCYSTATS,
-    CLUSTER,
-    KEYSPACE,
-    KEYSIZES,
-    GPU,
-    DEBUG
-  }
-
-  /** The sections that INFO everything shows. */
-  static final Set<Section> ALL = EnumSet.complementOf(EnumSet.of(Section.DEBUG));
-
-  /** The sections that INFO shows by default. */
-  static final Set<Section> DEFAULT =
-      EnumSet.complementOf(
-          EnumSet.of(Section.COMMANDSTATS, Section.LATENCYSTATS, Section.GPU, Section.DEBUG));
 
   /** How many keys of each shard are sampled to estimate the average time to live. */
   private static final int TTL_SAMPLES = 4;
@@ -126,25 +100,55 @@ public final class InfoSections {
     totals = context.telemetry().counters().totals();
   }
 
-  /** The section with the given lower-case name, if any. */
-  static Optional<Section> named(String name) {
-    return Arrays.stream(Section.values())
-        .filter(section -> section.name().toLowerCase(Locale.ROOT).equals(name))
-        .findFirst();
-  }
-
   /** Reports everything that INFO everything shows. */
   public static void reportAll(InfoSources sources, IntPredicate isVisible, MetricSink out) {
     InfoSections sections = new InfoSections(sources, isVisible, out);
-    sections.report(ALL);
+    sections.report(List.of("all"));
     sections.clusterHealth();
   }
 
-  void report(Set<Section> wanted) {
-    for (Section section : wanted) {
-      out.section(title(section));
-      write(section);
-    }
+  /** Reports the sections that these arguments of INFO, in lower case, ask for. */
+  void report(Collection<String> words) {
+    Stream.concat(sections().stream(), sources.moduleSections().stream())
+        .filter(section -> words.stream().anyMatch(section::isSelectedBy))
+        .collect(Collectors.groupingBy(InfoSection::title, LinkedHashMap::new, Collectors.toList()))
+        .forEach(
+            (title, parts) -> {
+              out.section(title);
+              parts.forEach(part -> part.report().accept(out));
+            });
+  }
+
+  private List<InfoSection> sections() {
+    return List.of(
+        section("Server", this::server),
+        section("Clients", this::clients),
+        section("Memory", this::memory),
+        section("Persistence", this::persistence),
+        section("Threads", this::threads),
+        section("Stats", this::stats),
+        section("Replication", this::replication),
+        section("CPU", this::cpu),
+        section("Modules", () -> context.commands().modules().forEach(this::module)),
+        new InfoSection("Commandstats", Shown.WITH_ALL, sink -> commandStats()),
+        section(
+            "Errorstats", () -> context.telemetry().errors().byCode().forEach(this::errorStats)),
+        new InfoSection("Latencystats", Shown.WITH_ALL, sink -> latencyStats()),
+        section(
+            "Cluster",
+            () -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0)),
+        section("Keyspace", this::keyspace),
+        section("Keysizes", this::keySizes),
+        new InfoSection("Debug", Shown.ON_REQUEST, sink -> debug()));
+  }
+
+  private static InfoSection section(String title, Runnable report) {
+    return new InfoSection(title, Shown.BY_DEFAULT, sink -> report.run());
+  }
+
+  private void replication() {
+    new ReplicationReport(context, sources.replication(), sources.persistence().loading())
+        .info(out);
   }
 
   /** Only for Prometheus: INFO's section on the cluster is that of Redis. */
@@ -163,40 +167,9 @@ public final class InfoSections {
     }
   }
 
-  private static String title(Section section) {
-    String name = section.name();
-    return section == Section.CPU || section == Section.GPU
-        ? name
-        : name.charAt(0) + name.substring(1).toLowerCase(Locale.ROOT);
-  }
-
-  private void write(Section section) {
-    switch (section) {
-      case SERVER -> server();
-      case CLIENTS -> clients();
-      case MEMORY -> memory();
-      case PERSISTENCE -> persistence();
-      case THREADS -> threads();
-      case STATS -> stats();
-      case REPLICATION ->
-          new ReplicationReport(context, sources.replication(), sources.persistence().loading())
-              .info(out);
-      case CPU -> cpu();
-      case MODULES -> context.keyspace().types().modules().forEach(this::module);
-      case COMMANDSTATS -> commandStats();
-      case ERRORSTATS -> context.telemetry().errors().byCode().forEach(this::errorStats);
-      case LATENCYSTATS -> latencyStats();
-      case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
-      case KEYSPACE -> keyspace();
-      case KEYSIZES -> keySizes();
-      case GPU -> gpu(sources.gpu().get());
-      case DEBUG -> debug();
-    }
-  }
-
   private void bytes(Metric metric, long bytes) {
     out.put(metric, bytes);
-    out.field(metric.field + "_human", MemoryStats.human(bytes));
+    out.field(metric.field() + "_human", MemoryStats.human(bytes));
   }
 
   private static String decimals(String format, double value) {
@@ -583,25 +556,6 @@ public final class InfoSections {
     out.put(Metric.AUDIT_RECORDS_SUPPRESSED, audit.suppressed());
     out.put(Metric.AUDIT_RECORDS_LOST, audit.lost());
     out.status(Metric.AUDIT_LAST_WRITE_STATUS, audit.isWritable());
-    out.status(Metric.EVENTS_LAST_WRITE_STATUS, sources.areEventsWritable().getAsBoolean());
-    out.put(Metric.EVENTS_DAMAGED, sources.areEventsDamaged().getAsBoolean() ? 1 : 0);
-  }
-
-  private void gpu(GpuStatus gpu) {
-    out.field("gpu_state", gpu.state().name().toLowerCase(Locale.ROOT));
-    out.field("gpu_name", Printable.line(gpu.name()));
-    out.field("gpu_reason", Printable.line(gpu.reason()));
-    out.put(Metric.GPU_READY, gpu.state() == GpuStatus.State.READY ? 1 : 0);
-    out.put(Metric.GPU_FAILED, gpu.state() == GpuStatus.State.FAILED ? 1 : 0);
-    out.put(Metric.GPU_COLUMN_BYTES, gpu.columnBytes());
-    out.put(Metric.GPU_QUERIES, gpu.queries());
-    gpu.fallbacks()
-        .forEach(
-            (cause, count) -> {
-              String name = cause.name().toLowerCase(Locale.ROOT);
-              out.field("gpu_fallbacks_" + name, count);
-              out.sample(Metric.GPU_FALLBACKS_TOTAL, count, "cause", name);
-            });
   }
 
   /** Figures for finding faults, which only INFO debug shows. */
@@ -636,7 +590,7 @@ public final class InfoSections {
     out.put(Metric.USED_CPU_USER_MAIN_THREAD, decimals("%.6f", io.user()));
   }
 
-  private void module(RedisModule module) {
+  private void module(ModuleInfo module) {
     String rest = ",api=1,filters=0,usedby=[],using=[],options=[]";
     out.field("module", "name=" + module.name() + ",ver=" + module.version() + rest);
   }

@@ -6,12 +6,13 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.metrics.InstantaneousMetrics;
-import io.hydrion.module.table.gpu.GpuStatus;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
-import java.util.function.BooleanSupplier;
+import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -33,9 +34,8 @@ public record InfoSources(
     Scripts scripts,
     Persistence persistence,
     Replication replication,
-    BooleanSupplier areEventsWritable,
-    BooleanSupplier areEventsDamaged,
-    Supplier<GpuStatus> gpu,
+    List<InfoSection> moduleSections,
+    List<Supplier<@Nullable HealthWarning>> moduleChecks,
     Supplier<@Nullable Cluster> cluster) {
   /** Resets the statistics (CONFIG RESETSTAT). */
   public void reset() {

@@ -3,6 +3,7 @@ package io.hydrion.command.info;
 import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
 
 import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.LatencyMonitor;
 import java.util.ArrayList;
 import java.util.List;

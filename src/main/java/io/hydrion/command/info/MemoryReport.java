@@ -1,12 +1,13 @@
 package io.hydrion.command.info;
 
-import static io.hydrion.command.info.HealthWarning.critical;
-import static io.hydrion.command.info.HealthWarning.warning;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.execution.metrics.HealthWarning.critical;
+import static io.hydrion.execution.metrics.HealthWarning.warning;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;

@@ -21,6 +21,7 @@ import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
@@ -47,6 +48,7 @@ public final class DumpCommands {
               .summary("Creates a key from a value serialized by DUMP.")
               .run(DumpCommands::restore),
           restores("RESTORE-ASKING", "server", "3.0.0", WRITE | DENYOOM | ASKING)
+              .trait(CommandTrait.BINDS_CONNECTION) // or MIGRATE would get its own key back
               .summary("Works like RESTORE while a cluster moves keys.")
               .syscmd()
               .run(DumpCommands::restore));

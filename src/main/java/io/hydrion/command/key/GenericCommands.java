@@ -12,6 +12,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
@@ -75,6 +76,7 @@ public final class GenericCommands {
               .keys(1, -1, 1, "RO")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .complexity("O(N), N = keys")
+              .trait(CommandTrait.HAS_SIDE_EFFECTS)
               .summary("Updates the last access time of keys and counts those that exist.")
               .run(GenericCommands::touch),
           row("TYPE", 2, "generic", "1.0.0", READONLY | FAST, "key")

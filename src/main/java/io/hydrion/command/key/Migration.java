@@ -23,7 +23,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The keys of one MIGRATE being moved to another server. Used by one thread at a time. */
-final class Migration {
+public final class Migration {
   /*
    * Redis blocks all clients while MIGRATE talks to the other server; here only its own client
    * waits. The payloads are made under the keys' locks, but sent and acknowledged without them;

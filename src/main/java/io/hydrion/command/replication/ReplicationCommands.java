@@ -13,11 +13,11 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
-import io.hydrion.module.event.service.EventService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.Failover;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
@@ -41,7 +41,6 @@ public final class ReplicationCommands {
   private final ServerContext context;
   private final Replication replication;
   private final DatasetLoader loading;
-  private final EventService events;
   private final Supplier<@Nullable Cluster> currentCluster;
   private final Supplier<@Nullable SlotMigrations> migrations;
 
@@ -49,14 +48,12 @@ public final class ReplicationCommands {
       ServerContext context,
       Replication replication,
       DatasetLoader loading,
-      EventService events,
       Supplier<@Nullable Cluster> currentCluster,
       Supplier<@Nullable SlotMigrations> migrations) {
     this.migrations = migrations;
     this.context = context;
     this.replication = replication;
     this.loading = loading;
-    this.events = events;
     this.currentCluster = currentCluster;
   }
 
@@ -69,6 +66,7 @@ public final class ReplicationCommands {
         row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY, "")
             .syscmd()
             .complexity("O(1)")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Tells the server what a replica supports and requests.")
             .run(this::configure),
         primary("REPLICAOF", "5.0.0").run(this::follow),
@@ -300,7 +298,8 @@ public final class ReplicationCommands {
       case "cluster-includes":
         return includes(request.text(value)) ? null : "ERR This node lacks some of that";
       case "cluster-events":
-        return request.isLong(value) && events.replication().hasReached(request.longAt(value))
+        return request.isLong(value)
+                && replication.replicatedState().hasReached(request.longAt(value))
             ? null
             : "ERR This node lacks some of that";
       case "version":
@@ -339,7 +338,7 @@ public final class ReplicationCommands {
   /** The primary tells which events were appended to its store. */
   private void followEvents(Request request) {
     try {
-      events.replication().applyRecords(request.bytes(2), request.offset(2), request.length(2));
+      replication.replicatedState().apply(request.bytes(2), request.offset(2), request.length(2));
     } catch (IOException e) {
       LOG.warn("Cannot follow the primary's events now: {}", e.toString());
       request.session().closeAfterReply();

@@ -265,12 +265,12 @@ public final class CommandCommands {
     byte[] wanted = Bytes.of(request.text(4).toLowerCase(Locale.ROOT));
     if (request.is(3, "module")) {
       String name = request.text(4);
-      List<String> categories =
-          request.keyspace().types().modules().stream()
+      List<CommandSpec> own =
+          table(request).modules().stream()
               .filter(module -> module.name().equals(name))
-              .flatMap(module -> module.categories().stream())
+              .flatMap(module -> module.commands().stream())
               .toList();
-      return command -> command.categories().stream().anyMatch(categories::contains);
+      return command -> own.contains(command.parent() == null ? command : command.parent());
     } else if (request.is(3, "aclcat")) {
       String category = request.text(4).toLowerCase(Locale.ROOT);
       return command -> command.categories().contains(category);

@@ -1,7 +1,6 @@
 package io.hydrion.command.server;
 
 import io.hydrion.cluster.migration.SlotMigrations;
-import io.hydrion.module.event.service.EventService;
 import io.hydrion.persistence.lifecycle.DatasetPurge;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.replication.Replication;
@@ -9,6 +8,7 @@ import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
@@ -27,9 +27,15 @@ public final class DiskPurge implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(DiskPurge.class);
   private static final String FAILED = "ERR Deleted data may still be on disk: ";
 
+  /** Takes deleted data out of a module's files. */
+  @FunctionalInterface
+  public interface Step {
+    void run() throws IOException;
+  }
+
   private final Supplier<CompletableFuture<Boolean>> expiry;
   private final Supplier<@Nullable SlotMigrations> migrations;
-  private final EventService events;
+  private final List<Step> modules;
   private final Replication replication;
   private final DatasetPurge dataset;
 
@@ -45,12 +51,12 @@ public final class DiskPurge implements AutoCloseable {
   public DiskPurge(
       Supplier<CompletableFuture<Boolean>> expiry,
       Supplier<@Nullable SlotMigrations> migrations,
-      EventService events,
+      List<Step> modules,
       Replication replication,
       DatasetPurge dataset) {
     this.expiry = expiry;
     this.migrations = migrations;
-    this.events = events;
+    this.modules = modules;
     this.replication = replication;
     this.dataset = dataset;
   }
@@ -120,12 +126,14 @@ public final class DiskPurge implements AutoCloseable {
     } catch (LogDamageException | EncryptionException e) {
       left = e; // it reads all events
     }
-    try {
-      events.purge();
-    } catch (IOException e) {
-      left = e; // the keys can still be purged
+    for (Step module : modules) {
+      try {
+        module.run();
+      } catch (IOException e) {
+        left = e; // the keys can still be purged
+      }
     }
-    dataset.awaitCopies(); // after the events, which a full sync reads from their files
+    dataset.awaitCopies(); // after the modules, whose files a full sync reads
     replication.purgeBacklog(dataset::isAborted);
     dataset.run();
     if (left != null) {

@@ -87,7 +87,7 @@ public final class ServerCommands {
         .tips("nondeterministic_output_order")
         .complexity("O(1)")
         .summary("Lists the modules of Redis that are built in.")
-        .run((request, out) -> ModuleList.write(request.keyspace(), out));
+        .run((request, out) -> ModuleList.write(request.worker().context().commands(), out));
     return command;
   }
 

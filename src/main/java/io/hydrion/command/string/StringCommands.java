@@ -14,6 +14,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -111,12 +112,14 @@ public final class StringCommands {
               .keys(1, -1, 1, "RO ACCESS")
               .tips("request_policy:multi_shard")
               .complexity("O(N), N = keys")
+              .trait(CommandTrait.GATHERS_KEYS)
               .summary("Reads several strings.")
               .run(StringCommands::mget),
           row("MSET", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
               .keys(1, -1, 2, "OW UPDATE")
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
               .complexity("O(N), N = keys")
+              .trait(CommandTrait.SPLITS_ON_REQUEST)
               .summary("Sets several strings at once.")
               .event("set")
               .run(StringCommands::mset),

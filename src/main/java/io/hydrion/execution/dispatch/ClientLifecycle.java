@@ -14,7 +14,7 @@ public final class ClientLifecycle {
   private final CommandExecutor executor;
   private final Transactions transactions;
   private final Pause pause;
-  private final Consumer<Session> endEventSubscriptions;
+  private final Consumer<Session> resetModules;
   private final Consumer<Session> forgetReplica;
 
   public ClientLifecycle(
@@ -22,13 +22,13 @@ public final class ClientLifecycle {
       CommandExecutor executor,
       Transactions transactions,
       Pause pause,
-      Consumer<Session> endEventSubscriptions,
+      Consumer<Session> resetModules,
       Consumer<Session> forgetReplica) {
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
     this.pause = pause;
-    this.endEventSubscriptions = endEventSubscriptions;
+    this.resetModules = resetModules;
     this.forgetReplica = forgetReplica;
   }
 
@@ -48,7 +48,7 @@ public final class ClientLifecycle {
 
   private void endDeliveries(Session session) {
     context.pubSub().forget(session);
-    endEventSubscriptions.accept(session);
+    resetModules.accept(session);
     context.telemetry().monitors().remove(session);
     pause.forget(session);
     executor.blocking().forget(session);

@@ -18,12 +18,12 @@ import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.LogThrottle;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -259,15 +259,12 @@ final class CommandPreconditions {
   private @Nullable String writeError(Request request) {
     if (request.hasFlag(CommandFlags.WRITE)) {
       String error = serverFlags.writeError();
-      return error != null && FREEING.contains(request.command().name())
+      return error != null && request.command().has(CommandTrait.FREES_DISK)
           ? serverFlags.freeingError()
           : error;
     }
     return request.command().name().equals("ping") ? serverFlags.diskError() : null;
   }
-
-  /** They free a full disk, and need neither the append log nor a snapshot. */
-  private static final Set<String> FREEING = Set.of("event.delete", "event.retain");
 
   private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");
 

@@ -1,16 +1,16 @@
 package io.hydrion.execution.metrics;
 
-import static io.hydrion.execution.metrics.Metric.Type.COUNTER;
-import static io.hydrion.execution.metrics.Metric.Type.GAUGE;
-import static io.hydrion.execution.metrics.Metric.Type.SUMMARY;
+import static io.hydrion.execution.metrics.MetricFamily.Type.COUNTER;
+import static io.hydrion.execution.metrics.MetricFamily.Type.GAUGE;
+import static io.hydrion.execution.metrics.MetricFamily.Type.SUMMARY;
 
 import java.util.Locale;
 
 /**
- * The metrics. In lower case, a constant is the field of INFO. For Prometheus it has the name that
- * redis_exporter gives it, so that the same dashboards and alerts work.
+ * The metrics of the core. In lower case, a constant is the field of INFO. For Prometheus it has
+ * the name that redis_exporter gives it, so that the same dashboards and alerts work.
  */
-public enum Metric {
+public enum Metric implements MetricFamily {
   UPTIME_IN_SECONDS(GAUGE, "Seconds since the start"),
   PROCESS_ID(GAUGE, "The ID of the process"),
   IO_THREADS_ACTIVE(GAUGE, "1 with several I/O threads"),
@@ -96,8 +96,6 @@ public enum Metric {
   AOF_LAST_BGREWRITE_STATUS(GAUGE, "1 if the last rewrite worked"),
   AOF_LAST_WRITE_STATUS(GAUGE, "1 if the log can be written"),
   AUDIT_LAST_WRITE_STATUS(GAUGE, "1 if the audit log can be written"),
-  EVENTS_LAST_WRITE_STATUS(GAUGE, "1 if events can be written"),
-  EVENTS_DAMAGED(GAUGE, "1 if damage has been found in the files of events"),
   MODULE_FORK_IN_PROGRESS(GAUGE, Metric.UNUSED),
   MODULE_FORK_LAST_COW_SIZE(GAUGE, Metric.UNUSED),
   CURRENT_EVICTION_EXCEEDED_TIME(GAUGE, "current_eviction_exceeded_time_ms", "Above maxmemory now"),
@@ -209,11 +207,6 @@ public enum Metric {
   COMMANDS_DURATION_SECONDS_TOTAL(COUNTER, "Time in a command"),
   COMMANDS_REJECTED_CALLS_TOTAL(COUNTER, "Calls refused before they ran"),
   COMMANDS_FAILED_CALLS_TOTAL(COUNTER, "Calls that replied an error"),
-  GPU_READY(GAUGE, "1 if the GPU has passed its self-test and is used"),
-  GPU_FAILED(GAUGE, "1 if the GPU has been turned off after a failure"),
-  GPU_COLUMN_BYTES(GAUGE, "Memory of the GPU that holds columns"),
-  GPU_QUERIES(COUNTER, "gpu_queries_total", "Queries that have used the GPU"),
-  GPU_FALLBACKS_TOTAL(COUNTER, "Queries that fell back from the GPU to the CPU, by cause"),
   ERRORS_TOTAL(COUNTER, "Error replies by code"),
   LATENCY_PERCENTILES_USEC(SUMMARY, "Latency of a command"),
   SLOWLOG_LENGTH(GAUGE, "Entries in the slow log"),
@@ -224,22 +217,12 @@ public enum Metric {
   CONFIG_MAXCLIENTS(GAUGE, "The directive maxclients"),
   CONFIG_MAXMEMORY(GAUGE, "The directive maxmemory");
 
-  /** How all names for Prometheus begin. */
-  public static final String PREFIX = "redis_";
-
   private static final String UNUSED = "Always 0; for dashboards made for Redis";
 
-  /** The metric types of Prometheus. */
-  public enum Type {
-    GAUGE,
-    COUNTER,
-    SUMMARY
-  }
-
-  public final Type type;
-  public final String field = name().toLowerCase(Locale.ROOT);
-  public final String prometheusName;
-  public final String help;
+  private final Type type;
+  private final String field = name().toLowerCase(Locale.ROOT);
+  private final String exportedName;
+  private final String help;
 
   Metric(Type type, String help) {
     this(type, "", help);
@@ -248,6 +231,26 @@ public enum Metric {
   Metric(Type type, String exportedAs, String help) {
     this.type = type;
     this.help = help;
-    prometheusName = PREFIX + (exportedAs.isEmpty() ? field : exportedAs);
+    exportedName = exportedAs.isEmpty() ? field : exportedAs;
+  }
+
+  @Override
+  public String field() {
+    return field;
+  }
+
+  @Override
+  public String exportedName() {
+    return exportedName;
+  }
+
+  @Override
+  public Type type() {
+    return type;
+  }
+
+  @Override
+  public String help() {
+    return help;
   }
 }

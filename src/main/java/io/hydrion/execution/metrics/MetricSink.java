@@ -14,23 +14,20 @@ public interface MetricSink {
    * @param value a number, or its text
    * @param labels name, value, name, value
    */
-  default void sample(Metric metric, Object value, String... labels) {}
-
-  /** A sample of a metric that follows from another report; its name has no prefix. */
-  default void sample(String name, Metric.Type type, String help, Object value, String... labels) {}
+  default void sample(MetricFamily metric, Object value, String... labels) {}
 
   /** The totals of a summary, after its quantiles. */
-  default void totals(Metric metric, long sum, long count, String... labels) {}
+  default void totals(MetricFamily metric, long sum, long count, String... labels) {}
 
   /** A metric that is both a field and a sample. */
-  default void put(Metric metric, Object value) {
-    field(metric.field, value);
+  default void put(MetricFamily metric, Object value) {
+    field(metric.field(), value);
     sample(metric, value);
   }
 
   /** Whether something has worked: ok or err, 1 or 0. */
-  default void status(Metric metric, boolean isOk) {
-    field(metric.field, isOk ? "ok" : "err");
+  default void status(MetricFamily metric, boolean isOk) {
+    field(metric.field(), isOk ? "ok" : "err");
     sample(metric, isOk ? 1 : 0);
   }
 }

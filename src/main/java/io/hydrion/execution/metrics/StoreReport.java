@@ -60,12 +60,12 @@ public final class StoreReport {
               String metric = (isShared ? "" : "store_") + field;
               String[] owner = isShared ? new String[0] : new String[] {"store", name};
               if (COUNTERS.contains(field)) {
-                out.sample(metric + "_total", Metric.Type.COUNTER, help, value, owner);
+                out.sample(MetricFamily.counter(metric, help), value, owner);
               } else if (field.startsWith(ESTIMATE)) {
                 String scale = field.substring(ESTIMATE.length(), field.length() - 1);
                 out.sample(Metric.STORE_ESTIMATED_HIT_RATIO, value, "store", name, "scale", scale);
               } else if (NUMBER.matcher(value.toString()).matches()) {
-                out.sample(metric, Metric.Type.GAUGE, help, value, owner);
+                out.sample(MetricFamily.gauge(metric, help), value, owner);
               } else if (options.contains(field)) {
                 labels.addAll(List.of(field, value.toString()));
               }

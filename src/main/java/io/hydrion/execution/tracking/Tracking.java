@@ -11,6 +11,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
 import io.hydrion.util.SeededHash;
@@ -196,7 +197,7 @@ public final class Tracking {
         }
       }
     }
-    return command.group().equals("event");
+    return command.has(CommandTrait.EXTERNAL_STATE);
   }
 
   private static void forEachKey(CommandSpec command, Arguments arguments, Consumer<byte[]> to) {

@@ -3,7 +3,6 @@ package io.hydrion.module.sketch;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.algorithm.MurmurHash2;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,8 +17,7 @@ import java.util.List;
  * was asked for. An item's bits come from two hashes (Kirsch and Mitzenmacher, ESA 2006).
  */
 public final class BloomValue extends ScalableFilter {
-  public static final ObjectType TYPE =
-      new ObjectType("MBbloom--", 4, RedisModule.BLOOM, BloomValue::load);
+  public static final ObjectType TYPE = new ObjectType("MBbloom--", 4, BloomValue::load);
 
   /** The option bits of a filter with hashes of 64 bits, and sizes that are no powers of two. */
   private static final int SCALING = 5;

@@ -3,7 +3,6 @@ package io.hydrion.module.sketch;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.algorithm.MurmurHash2;
 import java.io.IOException;
 import java.util.Map;
@@ -13,8 +12,7 @@ import java.util.Map;
  * counter in each row, and the least of them is never below its true count.
  */
 public final class CountMinValue extends Sketch {
-  public static final ObjectType TYPE =
-      new ObjectType("CMSk-TYPE", 0, RedisModule.BLOOM, CountMinValue::load);
+  public static final ObjectType TYPE = new ObjectType("CMSk-TYPE", 0, CountMinValue::load);
 
   /** Counters stop here. */
   public static final long COUNT_MAX = 0xffff_ffffL;

@@ -3,7 +3,6 @@ package io.hydrion.module.sketch;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.CuckooTable;
 import io.hydrion.util.algorithm.MurmurHash2;
 import it.unimi.dsi.fastutil.HashCommon;
@@ -21,8 +20,7 @@ public final class CuckooValue extends ScalableFilter {
    * older table without its item, and a removal that begins with the newest table leaves a match for
    * every item that looks alike.
    */
-  public static final ObjectType TYPE =
-      new ObjectType("MBbloomCF", 4, RedisModule.BLOOM, CuckooValue::load);
+  public static final ObjectType TYPE = new ObjectType("MBbloomCF", 4, CuckooValue::load);
 
   public static final int BUCKET_SIZE_MAX = 255;
   public static final int KICKS_MAX = 65_535;

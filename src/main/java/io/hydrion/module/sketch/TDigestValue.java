@@ -5,7 +5,6 @@ import static it.unimi.dsi.fastutil.Arrays.mergeSort;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import it.unimi.dsi.fastutil.doubles.DoubleArrays;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -22,8 +21,7 @@ public final class TDigestValue extends Sketch {
    * its result. So every change ends with one, and neither a read nor a snapshot can make copies
    * differ. Values only wait while the digest is so light that a merge would just sort them.
    */
-  public static final ObjectType TYPE =
-      new ObjectType("TDIS-TYPE", 0, RedisModule.BLOOM, TDigestValue::load);
+  public static final ObjectType TYPE = new ObjectType("TDIS-TYPE", 0, TDigestValue::load);
 
   public static final int COMPRESSION_MAX = 100_000_000;
 

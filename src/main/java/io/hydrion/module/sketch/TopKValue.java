@@ -3,7 +3,6 @@ package io.hydrion.module.sketch;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.algorithm.MurmurHash2;
 import java.io.IOException;
@@ -20,8 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The random numbers are seeded by the item and by a counter that is saved with the value.
  */
 public final class TopKValue extends Sketch {
-  public static final ObjectType TYPE =
-      new ObjectType("TopK-TYPE", 0, RedisModule.BLOOM, TopKValue::load);
+  public static final ObjectType TYPE = new ObjectType("TopK-TYPE", 0, TopKValue::load);
 
   public static final int K_MAX = 1 << 30;
 

@@ -2,10 +2,12 @@ package io.hydrion.protocol.spec;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,7 @@ public final class CommandSpec {
   private final @Nullable KeyFinder keyFinder;
   private final @Nullable FlagFinder flagFinder;
   private final List<String> categories;
+  private final Set<CommandTrait> traits;
   private final List<String> tips;
   private final List<String> notes;
   private final List<Change> history;
@@ -58,6 +61,7 @@ public final class CommandSpec {
     flagFinder = b.flagFinder;
     syscmd = b.syscmd;
     flags = b.flags | (movable(keySpecs) ? CommandFlags.MOVABLEKEYS : 0);
+    traits = Set.copyOf(b.traits);
     tips = List.copyOf(b.tips);
     notes = List.copyOf(b.notes);
     history = List.copyOf(b.history);
@@ -259,6 +263,10 @@ public final class CommandSpec {
     return categories;
   }
 
+  public boolean has(CommandTrait trait) {
+    return traits.contains(trait) || (parent != null && parent.has(trait));
+  }
+
   public List<String> tips() {
     return tips;
   }
@@ -377,6 +385,7 @@ public final class CommandSpec {
     private final String syntax;
     private final List<KeySpec> keySpecs = new ArrayList<>();
     private List<String> categories;
+    private final Set<CommandTrait> traits = EnumSet.noneOf(CommandTrait.class);
     private final List<String> tips = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
     private final List<Change> history = new ArrayList<>();
@@ -452,6 +461,12 @@ public final class CommandSpec {
     /** ACL categories not implied by the flags, if other than the one of the command's group. */
     public B acl(String... names) {
       categories = List.of(names);
+      return self();
+    }
+
+    /** Adds a trait, which subcommands have too. */
+    public B trait(CommandTrait trait) {
+      traits.add(trait);
       return self();
     }
 

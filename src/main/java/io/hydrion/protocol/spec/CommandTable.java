@@ -25,6 +25,7 @@ public final class CommandTable {
   private final Map<String, CommandSpec> byName = new LinkedHashMap<>();
   private final Map<String, CommandSpec> renamedByName = new HashMap<>();
   private final List<CommandSpec> all = new ArrayList<>();
+  private final List<ModuleInfo> modules = new ArrayList<>();
   private Bucket[] buckets = new Bucket[1];
   private int mask;
 
@@ -59,6 +60,15 @@ public final class CommandTable {
           }
           buckets[at] = new Bucket(bytes, command);
         });
+  }
+
+  /** Records a module; called before any command runs. */
+  public void addModule(ModuleInfo module) {
+    modules.add(module);
+  }
+
+  public List<ModuleInfo> modules() {
+    return modules;
   }
 
   /** A name in lower case; its characters are bytes, of which only ASCII letters have a case. */

@@ -4,6 +4,7 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.protocol.spec.Arguments;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
 import java.math.BigInteger;
@@ -81,7 +82,7 @@ record AllowedDatabases(
   @Nullable Denial check(CommandSpec command, Arguments arguments, int selected) {
     if (areAll) {
       return null;
-    } else if (command.group().equals("event")) { // there is one event store for all databases
+    } else if (command.has(CommandTrait.EXTERNAL_STATE)) {
       return unless(has(0));
     }
     return switch (command.fullName()) {

@@ -1,6 +1,7 @@
 package io.hydrion.server.http;
 
 import io.vertx.ext.web.Router;
+import java.util.List;
 
 /** A group of paths that belong together. */
 public interface Routes {
@@ -9,4 +10,9 @@ public interface Routes {
    * them.
    */
   void mount(Router router);
+
+  /** Its paths that get 405 for other methods. Any other path is taken for a command. */
+  default List<String> reserved() {
+    return List.of();
+  }
 }

@@ -1,7 +1,6 @@
 package io.hydrion.store.object;
 
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A type of {@link ObjectValue}.
@@ -9,10 +8,8 @@ import org.jspecify.annotations.Nullable;
  * @param name the reply of TYPE
  * @param moduleName its name as a Redis module type in RDB files, of nine characters
  * @param version the encoding version that is written, 0 to 1023
- * @param module where Redis has it; null for a type of our own
  */
-public record ObjectType(
-    String name, String moduleName, int version, @Nullable RedisModule module, Loader loader) {
+public record ObjectType(String name, String moduleName, int version, Loader loader) {
   public ObjectType {
     if (!moduleName.matches("[\\w-]{9}") || version < 0 || version > 1023) {
       throw new IllegalArgumentException("module type " + moduleName + ", version " + version);
@@ -21,12 +18,12 @@ public record ObjectType(
 
   /** A type of our own. */
   public ObjectType(String name, String moduleName, Loader loader) {
-    this(name, moduleName, 0, null, loader);
+    this(name, moduleName, 0, loader);
   }
 
   /** A type of one of Redis's modules, whose name is also the reply of TYPE. */
-  public ObjectType(String moduleName, int version, RedisModule module, Loader loader) {
-    this(moduleName, moduleName, version, module, loader);
+  public ObjectType(String moduleName, int version, Loader loader) {
+    this(moduleName, moduleName, version, loader);
   }
 
   /** Creates objects from bytes. */

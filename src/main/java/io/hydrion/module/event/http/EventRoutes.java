@@ -72,6 +72,11 @@ public final class EventRoutes implements Routes {
     router.get("/subscribe/streams/:id").handler(context -> subscribe(context, stream(context)));
   }
 
+  @Override
+  public List<String> reserved() {
+    return List.of("/streams/:id", "/streams/:id/snapshot", "/all");
+  }
+
   /** The stream that the path names. Names that are not UTF-8 would collide when decoded. */
   private static String stream(RoutingContext context) {
     byte[] path = PathCommand.decode(context.request().path(), false);

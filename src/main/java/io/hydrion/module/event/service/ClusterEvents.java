@@ -25,8 +25,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Connects the event store with the cluster: a stream lives where its slot lives. Thread-safe. */
 public final class ClusterEvents implements StorePeers, MigratingStreams {
-  /** How often subscribers look for events on other nodes. */
-  public static final long POLL_MILLIS = 100;
 
   private static final long ANSWER_MILLIS = 15_000;
 

@@ -144,7 +144,7 @@ public final class EventReplication implements ReplicatedState {
     return events.exists() ? events.store().end() : 0;
   }
 
-  /** Whether the stream has got as far as this position. Does not wait for the store to open. */
+  @Override
   public synchronized boolean hasReached(long position) {
     return position <= told;
   }
@@ -190,12 +190,8 @@ public final class EventReplication implements ReplicatedState {
 
   // ---- as a replica
 
-  /**
-   * Appends records received from the primary.
-   *
-   * @throws IOException when that is not possible now; the primary must be asked for it again
-   */
-  public void applyRecords(byte[] a, int off, int len) throws IOException {
+  @Override
+  public void apply(byte[] a, int off, int len) throws IOException {
     long position = len < Long.BYTES ? -1 : Bytes.getLong(a, off);
     if (position < 0) {
       throw new IOException("the primary has sent no events");

@@ -1,9 +1,13 @@
 package io.hydrion.module.event.service;
 
 import io.hydrion.execution.session.Session;
+import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.Event;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.io.IOException;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /** Events, and messages about them, in RESP. */
@@ -91,5 +95,32 @@ public final class EventReplies {
     } else {
       out.bulk(Bytes.utf8(stream));
     }
+  }
+
+  /** The error reply for a failure of the store. */
+  public static String error(Throwable thrown) {
+    Throwable why =
+        thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
+    if (why instanceof AppendException refusal) {
+      String text = String.valueOf(refusal.getMessage());
+      return switch (refusal.reason()) {
+        case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);
+        case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
+        case STREAM_NOT_FOUND -> "NOSTREAM " + text;
+        case DUPLICATE_ID -> "DUPLICATEID " + text;
+        case BUSY -> "TRYAGAIN " + text;
+        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + Printable.withoutDirectories(text);
+        case READ_ONLY -> "READONLY " + text;
+        case NO_REPLICAS, UNCONFIRMED -> text;
+        case CLOSED -> "ERR " + text;
+      };
+    }
+    return why instanceof IOException
+        ? "IOERR " + Printable.withoutDirectories(String.valueOf(why.getMessage()))
+        : "ERR " + why.getMessage();
+  }
+
+  private static String withVersion(AppendException refusal) {
+    return refusal.getMessage() + ", the current version is " + refusal.currentVersion();
   }
 }

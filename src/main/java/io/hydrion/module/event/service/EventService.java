@@ -1,15 +1,14 @@
 package io.hydrion.module.event.service;
 
 import static io.hydrion.config.Directives.DIR;
-import static io.hydrion.config.Directives.EVENTS_DIRNAME;
-import static io.hydrion.config.Directives.EVENTS_DURABILITY;
-import static io.hydrion.config.Directives.EVENTS_SYNC_BYTES;
-import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
+import static io.hydrion.module.event.service.EventDirectives.EVENTS_DIRNAME;
+import static io.hydrion.module.event.service.EventDirectives.EVENTS_DURABILITY;
+import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_BYTES;
+import static io.hydrion.module.event.service.EventDirectives.EVENTS_SYNC_INTERVAL;
 
 import io.hydrion.config.Settings;
-import io.hydrion.execution.Pause;
-import io.hydrion.execution.session.ClientMemory;
-import io.hydrion.memory.MemoryBudget;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.module.ModuleContext;
 import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventSegments;
@@ -18,8 +17,6 @@ import io.hydrion.module.event.store.EventStores;
 import io.hydrion.module.event.store.ReadMemory;
 import io.hydrion.module.event.store.StorePeers;
 import io.hydrion.module.event.store.StoreReplication;
-import io.hydrion.persistence.log.Journal;
-import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.FileDisk;
@@ -47,9 +44,6 @@ import org.jspecify.annotations.Nullable;
 public final class EventService implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(EventService.class);
 
-  /** How often {@link #retryOpen} is to be called. */
-  public static final long RETRY_MILLIS = 5000;
-
   private final Settings settings;
   private final Clock clock;
   private final EventSubscriptions subscriptions;
@@ -74,29 +68,22 @@ public final class EventService implements AutoCloseable {
   /** Whether a copy of the primary's store is being built or installed. */
   private boolean isCopying;
 
-  public EventService(
-      Settings settings,
-      Clock clock,
-      Journal journal,
-      Replication of,
-      Pause pause,
-      Disk serverDisk,
-      ReadMemory readMemory,
-      ClientMemory clients,
-      MemoryBudget budget) {
+  public EventService(ModuleContext context) {
+    ServerContext server = context.server();
     // The store renames whole directories, so it needs the real file system.
     disk =
-        serverDisk instanceof EncryptedDisk encrypted
+        context.disk() instanceof EncryptedDisk encrypted
             ? new EncryptedDisk(new FileDisk(), encrypted.keys())
             : new FileDisk();
-    this.settings = settings;
-    this.clock = clock;
-    this.readMemory = readMemory;
-    recentBytesMax = () -> budget.smallShare() / 2; // one part fills while another is written
+    settings = server.settings();
+    clock = server.clock();
+    readMemory = new ReadMemory(server.budget().work());
+    recentBytesMax =
+        () -> server.budget().smallShare() / 2; // one part fills while another is written
     warnings = new LogThrottle(clock);
-    subscriptions = new EventSubscriptions(readMemory, clients);
-    replication = new EventReplication(this, journal, of, pause);
-    of.setReplicatedState(replication);
+    subscriptions = new EventSubscriptions(readMemory, server.clientMemory());
+    replication =
+        new EventReplication(this, server.journal(), context.replication(), context.pause());
     checkDirectory();
   }
 
@@ -158,7 +145,7 @@ public final class EventService implements AutoCloseable {
   }
 
   /** Logs that a client's operation has failed for the disk or a damaged file. */
-  void warn(IOException failure) {
+  public void warn(IOException failure) {
     if (warnings.admits()) {
       LOG.warn(
           "The event store has failed: {}. This is logged at most once a minute.",

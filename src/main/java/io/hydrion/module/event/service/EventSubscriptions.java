@@ -171,7 +171,7 @@ public final class EventSubscriptions {
           "A subscription to events of client {} has failed",
           session.address(),
           thrown);
-      finish(EventCommands.error(thrown));
+      finish(EventReplies.error(thrown));
     }
 
     @Override

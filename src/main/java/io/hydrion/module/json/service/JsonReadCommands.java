@@ -19,6 +19,7 @@ import io.hydrion.module.json.JsonOperations;
 import io.hydrion.module.json.JsonStrings;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.json.service.JsonCall.Wanted;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -44,6 +45,7 @@ public final class JsonReadCommands {
               .run(handler(JsonReadCommands::get)),
           rowWithoutKey("JSON.MGET", -3, "1.0.0", READONLY, "key [key ...] path")
               .keys(1, -2, 1, "RO ACCESS")
+              .trait(CommandTrait.GATHERS_KEYS)
               .summary("Returns the values at one path in several JSON documents.")
               .run(handler(JsonReadCommands::getMany)),
           row("JSON.RESP", -2, "1.0.0", READONLY, "key [path]")

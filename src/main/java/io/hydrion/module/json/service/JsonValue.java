@@ -11,7 +11,6 @@ import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
-import io.hydrion.store.object.RedisModule;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,8 +28,7 @@ public final class JsonValue implements ObjectValue {
   /** What Redis 8.8 writes. */
   private static final int CBOR_VERSION = 4;
 
-  public static final ObjectType TYPE =
-      new ObjectType("ReJSON-RL", TEXT_VERSION, RedisModule.JSON, new Loader());
+  public static final ObjectType TYPE = new ObjectType("ReJSON-RL", TEXT_VERSION, new Loader());
 
   private static final int OVERHEAD = 16;
 

@@ -20,6 +20,7 @@ import io.hydrion.module.json.service.JsonCall.Insertion;
 import io.hydrion.module.json.service.JsonCall.Wanted;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.util.ByteKey;
 import java.util.LinkedHashMap;
@@ -38,6 +39,7 @@ public final class JsonWriteCommands {
           rowWithoutKey(
                   "JSON.MSET", -4, "2.6.0", WRITE | DENYOOM, "key path value [key path value ...]")
               .keys(1, -1, 3, "RW ACCESS UPDATE")
+              .trait(CommandTrait.SPLITS_ON_REQUEST)
               .summary("Sets values in several JSON documents, all or none.")
               .run(handler(JsonWriteCommands::setMany)),
           row("JSON.MERGE", 4, "2.6.0", WRITE | DENYOOM, "key path value")

@@ -1,6 +1,5 @@
 package io.hydrion.module.table.service;
 
-import io.hydrion.config.Directives;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.cpu.Query;
@@ -37,7 +36,7 @@ final class SqlChanges {
     this.tables = tables;
     this.keys = keys;
     device = options.device();
-    long millisMax = request.settings().get(Directives.TABLE_QUERY_TIMEOUT_MAX);
+    long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
     query = tables.query(Math.min(options.timeoutMillis(), millisMax));
   }
 

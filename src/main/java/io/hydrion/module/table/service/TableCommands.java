@@ -6,7 +6,6 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
 
 import io.hydrion.cluster.Cluster;
-import io.hydrion.config.Directives;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.module.table.Column;
@@ -26,6 +25,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
@@ -203,6 +203,7 @@ public final class TableCommands {
         row("TABLE.QUERY_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its stages")
+            .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
         row(
@@ -225,6 +226,7 @@ public final class TableCommands {
         row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its statement")
+            .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.SQL.")
             .run(refusing((request, out) -> select(request, out, TableStages::parseSql))),
         row(
@@ -272,6 +274,7 @@ public final class TableCommands {
   private CommandDefinition cursor() {
     CommandDefinition container =
         row("TABLE.CURSOR", -2, "table", SINCE, 0, "")
+            .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Reads results of queries bit by bit.")
             .container();
     CommandDefinition unused =
@@ -565,7 +568,7 @@ public final class TableCommands {
       TableStages stages,
       Answer<T> answer,
       TableAccess.Finish<T> finish) {
-    long millisMax = request.settings().get(Directives.TABLE_QUERY_TIMEOUT_MAX);
+    long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
     Query query = tables.query(Math.min(stages.timeoutMillis(), millisMax));
     TableAccess.await(
         tables,

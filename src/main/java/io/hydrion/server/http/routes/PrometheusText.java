@@ -1,6 +1,6 @@
 package io.hydrion.server.http.routes;
 
-import io.hydrion.execution.metrics.Metric;
+import io.hydrion.execution.metrics.MetricFamily;
 import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.util.text.Printable;
 import java.util.HashSet;
@@ -17,34 +17,24 @@ final class PrometheusText implements MetricSink {
   private final Set<String> series = new HashSet<>();
 
   @Override
-  public void sample(Metric metric, Object value, String... labels) {
+  public void sample(MetricFamily metric, Object value, String... labels) {
     add(metric, "", value, labels);
   }
 
   @Override
-  public void sample(String name, Metric.Type type, String help, Object value, String... labels) {
-    add(new Family(Metric.PREFIX + name, type, help), "", value, labels);
-  }
-
-  @Override
-  public void totals(Metric metric, long sum, long count, String... labels) {
+  public void totals(MetricFamily metric, long sum, long count, String... labels) {
     add(metric, "_sum", sum, labels);
     add(metric, "_count", count, labels);
   }
 
-  private record Family(String name, Metric.Type type, String help) {
-    StringBuilder head() {
-      return new StringBuilder("# HELP " + name + " " + help + "\n")
-          .append("# TYPE " + name + " " + type.name().toLowerCase(Locale.ROOT) + "\n");
-    }
+  private static StringBuilder head(String name, MetricFamily metric) {
+    return new StringBuilder("# HELP " + name + " " + metric.help() + "\n")
+        .append("# TYPE " + name + " " + metric.type().name().toLowerCase(Locale.ROOT) + "\n");
   }
 
-  private void add(Metric metric, String suffix, Object value, String... labels) {
-    add(new Family(metric.prometheusName, metric.type, metric.help), suffix, value, labels);
-  }
-
-  private void add(Family family, String suffix, Object value, String... labels) {
-    StringBuilder text = new StringBuilder(family.name).append(suffix);
+  private void add(MetricFamily metric, String suffix, Object value, String... labels) {
+    String family = "redis_" + metric.exportedName();
+    StringBuilder text = new StringBuilder(family).append(suffix);
     for (int i = 0; i < labels.length; i += 2) {
       text.append(i == 0 ? '{' : ',').append(labels[i]).append("=\"");
       text.append(escaped(labels[i + 1])).append('"');
@@ -52,7 +42,7 @@ final class PrometheusText implements MetricSink {
     String name = text.append(labels.length == 0 ? " " : "} ").toString();
     if (series.add(name)) {
       metrics
-          .computeIfAbsent(family.name, any -> family.head())
+          .computeIfAbsent(family, any -> head(family, metric))
           .append(name)
           .append(value)
           .append('\n');

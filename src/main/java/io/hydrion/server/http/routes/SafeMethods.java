@@ -3,6 +3,7 @@ package io.hydrion.server.http.routes;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.util.Bytes;
@@ -34,10 +35,6 @@ final class SafeMethods {
           "psubscribe",
           "ssubscribe");
 
-  /** Read-only commands that do change something: idle times, or cursors. */
-  private static final Set<String> WITH_EFFECTS =
-      Set.of("touch", "table.cursor", "table.query_ro", "table.sql_ro");
-
   private SafeMethods() {}
 
   /** Refuses a request whose path is a command that its method must not run. */
@@ -56,7 +53,7 @@ final class SafeMethods {
     CommandSpec command = commands.find(name, 0, name.length);
     if (command == null || HARMLESS.contains(command.name())) {
       return true; // an unknown command gets its usual error
-    } else if (WITH_EFFECTS.contains(command.name())) {
+    } else if (command.has(CommandTrait.HAS_SIDE_EFFECTS)) {
       return false;
     }
     if (!command.subcommands().isEmpty()) {

@@ -3,6 +3,6 @@
  * state, and run under the locks of their keys.
  */
 @NullMarked
-package io.hydrion.module.sketch.service;
+package io.hydrion.module.sketch.command;
 
 import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,4 @@
-package io.hydrion.module.sketch.service;
+package io.hydrion.module.sketch.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

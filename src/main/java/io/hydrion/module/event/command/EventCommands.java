@@ -1,6 +1,5 @@
-package io.hydrion.module.event.service;
+package io.hydrion.module.event.command;
 
-import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.Help;
@@ -8,7 +7,6 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
-import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.Event;
 import io.hydrion.module.event.NewEvent;
@@ -17,20 +15,22 @@ import io.hydrion.module.event.ScavengeReport;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.StreamVersions;
+import io.hydrion.module.event.service.EventReplies;
+import io.hydrion.module.event.service.EventService;
 import io.hydrion.module.event.service.EventService.Operation;
+import io.hydrion.module.event.service.EventSubscriptions;
 import io.hydrion.module.event.store.ReadMemory.Held;
 import io.hydrion.module.event.store.ReadMemory.Reader;
 import io.hydrion.module.event.store.StoreReads;
 import io.hydrion.module.event.store.StoreReplication;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.util.text.Printable;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -64,8 +64,6 @@ public final class EventCommands {
         row(
                 "EVENT.APPEND",
                 -3,
-                "event",
-                SINCE,
                 WRITE | ALONE,
                 "stream:key data "
                     + FIELDS
@@ -78,12 +76,13 @@ public final class EventCommands {
             .complexity("O(N), N = events")
             .summary("Appends events to a stream, all or none, and once if they have IDs.")
             .run(this::append),
-        row("EVENT.DELETE", -2, "event", SINCE, WRITE | ALONE, "stream:key " + CONDITION)
+        row("EVENT.DELETE", -2, WRITE | ALONE, "stream:key " + CONDITION)
             .keys(1, 1, 1, "RW DELETE")
             .complexity("O(1)")
+            .trait(CommandTrait.FREES_DISK)
             .summary("Deletes a stream of events.")
             .run(this::delete),
-        row("EVENT.INFO", 2, "event", SINCE, READONLY | ALONE, "stream:key")
+        row("EVENT.INFO", 2, READONLY | ALONE, "stream:key")
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
             .summary("Returns the versions that a stream has.")
@@ -91,8 +90,6 @@ public final class EventCommands {
         row(
                 "EVENT.READ",
                 -2,
-                "event",
-                SINCE,
                 READONLY | ALONE,
                 "stream:key [FROM version] [COUNT count] [WITHDELETED] [REV]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
@@ -102,29 +99,22 @@ public final class EventCommands {
         row(
                 "EVENT.READALL",
                 -1,
-                "event",
-                SINCE,
                 READONLY | ALONE,
                 "[FROM position:integer] [COUNT count] [WITHDELETED] [REV]" + FILTER)
             .complexity("O(N), N = events returned")
             .summary("Returns events of all streams, from a position on.")
             .run(this::readAll),
-        row("EVENT.RESTORE", 2, "event", SINCE, WRITE | ADMIN | ALONE, "records")
+        row("EVENT.RESTORE", 2, WRITE | ADMIN | ALONE, "records")
             .complexity("O(N), N = records")
             .summary("Appends events from a backup, with their versions, IDs and times.")
             .run(this::restore),
-        row(
-                "EVENT.RETAIN",
-                -2,
-                "event",
-                SINCE,
-                WRITE | ALONE,
-                "stream:key [MAXCOUNT count] [MAXAGE milliseconds]")
+        row("EVENT.RETAIN", -2, WRITE | ALONE, "stream:key [MAXCOUNT count] [MAXAGE milliseconds]")
             .keys(1, 1, 1, "RW DELETE")
             .complexity("O(log(N)), N = events of the stream")
+            .trait(CommandTrait.FREES_DISK)
             .summary("Sets how many events a stream keeps, and for how long.")
             .run(this::retain),
-        row("EVENT.SCAVENGE", 1, "event", SINCE, ADMIN | ALONE, "")
+        row("EVENT.SCAVENGE", 1, ADMIN | ALONE, "")
             .complexity("O(N), N = events on the disk")
             .summary(
                 "Takes what was deleted or has expired off the disk, and replies when that is"
@@ -134,39 +124,35 @@ public final class EventCommands {
         row(
                 "EVENT.SUBSCRIBE",
                 -2,
-                "event",
-                SINCE,
                 PUBSUB | ALONE | WHILE_SUBSCRIBED,
                 "stream:key [FROM version:string]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
+            .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Sends the events of a stream from a version on, and then each new one.")
             .run(this::subscribe),
         row(
                 "EVENT.SUBSCRIBEALL",
                 -1,
-                "event",
-                SINCE,
                 PUBSUB | ALONE | WHILE_SUBSCRIBED,
                 "[CLUSTER] [FROM position]" + FILTER)
             .complexity("O(1)")
             .summary("Sends the events of all streams from a position on, and then each new one.")
             .run(this::subscribeAll),
-        row(
-                "EVENT.UNSUBSCRIBE",
-                -1,
-                "event",
-                SINCE,
-                PUBSUB | ALONE | WHILE_SUBSCRIBED,
-                "[stream [stream ...]]")
+        row("EVENT.UNSUBSCRIBE", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED, "[stream [stream ...]]")
             .complexity("O(N), N = streams")
             .summary("Ends subscriptions to streams, or all that the client has to events.")
             .run(this::unsubscribe));
   }
 
+  private static CommandDefinition.Builder row(String name, int arity, int flags, String syntax) {
+    return CommandDefinition.row(name, arity, "event", SINCE, flags, syntax)
+        .trait(CommandTrait.EXTERNAL_STATE);
+  }
+
   private CommandDefinition snapshot() {
     CommandDefinition container =
-        row("EVENT.SNAPSHOT", -2, "event", SINCE, 0, "")
+        row("EVENT.SNAPSHOT", -2, 0, "")
             .summary("Keeps what an application has made of a stream's events.")
             .container();
     container
@@ -227,7 +213,7 @@ public final class EventCommands {
         },
         (again, out) -> {
           if (done.isCompletedExceptionally()) {
-            out.error(error(done.exceptionNow()));
+            out.error(EventReplies.error(done.exceptionNow()));
           } else {
             finish.run(again, out, done.join());
           }
@@ -253,33 +239,6 @@ public final class EventCommands {
   /** The same for a command that only replies. */
   private <T> void reply(Request request, Operation<T> operation, BiConsumer<RespWriter, T> reply) {
     await(request, operation, (again, out, result) -> reply.accept(out, result));
-  }
-
-  /** The error reply for a failure of the store. */
-  static String error(Throwable thrown) {
-    Throwable why =
-        thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
-    if (why instanceof AppendException refusal) {
-      String text = String.valueOf(refusal.getMessage());
-      return switch (refusal.reason()) {
-        case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);
-        case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
-        case STREAM_NOT_FOUND -> "NOSTREAM " + text;
-        case DUPLICATE_ID -> "DUPLICATEID " + text;
-        case BUSY -> "TRYAGAIN " + text;
-        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + Printable.withoutDirectories(text);
-        case READ_ONLY -> "READONLY " + text;
-        case NO_REPLICAS, UNCONFIRMED -> text;
-        case CLOSED -> "ERR " + text;
-      };
-    }
-    return why instanceof IOException
-        ? "IOERR " + Printable.withoutDirectories(String.valueOf(why.getMessage()))
-        : "ERR " + why.getMessage();
-  }
-
-  private static String withVersion(AppendException refusal) {
-    return refusal.getMessage() + ", the current version is " + refusal.currentVersion();
   }
 
   /** The stream that an argument names. */

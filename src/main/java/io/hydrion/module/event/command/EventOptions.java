@@ -1,4 +1,4 @@
-package io.hydrion.module.event.service;
+package io.hydrion.module.event.command;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.event.NewEvent;

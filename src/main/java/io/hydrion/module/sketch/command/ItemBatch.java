@@ -1,4 +1,4 @@
-package io.hydrion.module.sketch.service;
+package io.hydrion.module.sketch.command;
 
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;

@@ -1,19 +1,19 @@
-package io.hydrion.module.sketch.service;
+package io.hydrion.module.sketch.command;
 
 import static io.hydrion.execution.CommandDefinition.row;
-import static io.hydrion.module.sketch.service.SketchAccess.GROWS;
-import static io.hydrion.module.sketch.service.SketchAccess.READS;
-import static io.hydrion.module.sketch.service.SketchAccess.SINCE;
-import static io.hydrion.module.sketch.service.SketchAccess.allowance;
-import static io.hydrion.module.sketch.service.SketchAccess.bounded;
-import static io.hydrion.module.sketch.service.SketchAccess.existing;
-import static io.hydrion.module.sketch.service.SketchAccess.field;
-import static io.hydrion.module.sketch.service.SketchAccess.integer;
-import static io.hydrion.module.sketch.service.SketchAccess.real;
-import static io.hydrion.module.sketch.service.SketchAccess.replyEach;
-import static io.hydrion.module.sketch.service.SketchAccess.require;
-import static io.hydrion.module.sketch.service.SketchAccess.requireArity;
-import static io.hydrion.module.sketch.service.SketchAccess.source;
+import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
+import static io.hydrion.module.sketch.command.SketchAccess.READS;
+import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
+import static io.hydrion.module.sketch.command.SketchAccess.allowance;
+import static io.hydrion.module.sketch.command.SketchAccess.bounded;
+import static io.hydrion.module.sketch.command.SketchAccess.existing;
+import static io.hydrion.module.sketch.command.SketchAccess.field;
+import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.real;
+import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
+import static io.hydrion.module.sketch.command.SketchAccess.require;
+import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
+import static io.hydrion.module.sketch.command.SketchAccess.source;
 import static io.hydrion.protocol.spec.CommandFlags.FAST;
 
 import io.hydrion.execution.CommandDefinition;

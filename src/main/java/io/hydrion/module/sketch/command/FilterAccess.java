@@ -1,8 +1,8 @@
-package io.hydrion.module.sketch.service;
+package io.hydrion.module.sketch.command;
 
-import static io.hydrion.module.sketch.service.SketchAccess.allowance;
-import static io.hydrion.module.sketch.service.SketchAccess.replyEach;
-import static io.hydrion.module.sketch.service.SketchAccess.requireArity;
+import static io.hydrion.module.sketch.command.SketchAccess.allowance;
+import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
+import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.sketch.Allowance;

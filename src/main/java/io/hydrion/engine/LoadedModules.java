@@ -1,0 +1,161 @@
+package io.hydrion.engine;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.agent.Watchdog;
+import io.hydrion.cluster.migration.MigratingStreams;
+import io.hydrion.command.key.Migration;
+import io.hydrion.command.server.DiskPurge;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.execution.metrics.InfoSection;
+import io.hydrion.execution.session.Session;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.ServerModule;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.ModuleInfo;
+import io.hydrion.replication.ReplicatedState;
+import io.hydrion.replication.Replication;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.Routes;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** What the modules have added to one server. It does not change once they are loaded. */
+final class LoadedModules implements ModuleContext {
+  final List<CommandDefinition> commands = new ArrayList<>();
+  final List<InfoSection> info = new ArrayList<>();
+  final List<Supplier<@Nullable HealthWarning>> healthChecks = new ArrayList<>();
+  final List<Watchdog.Part> livenessChecks = new ArrayList<>();
+  final List<Function<HttpGateway, Routes>> routes = new ArrayList<>();
+  final List<DiskPurge.Step> purges = new ArrayList<>();
+  Migration migration = (cluster, migrations) -> MigratingStreams.NONE;
+
+  private final List<Supplier<@Nullable String>> readinessChecks = new ArrayList<>();
+  private final List<Consumer<Session>> clientResets = new ArrayList<>();
+  private final List<Runnable> closers = new ArrayList<>();
+  private final Engine engine;
+  private final Disk disk;
+
+  LoadedModules(List<ServerModule> modules, Engine engine, Disk disk) {
+    this.engine = engine;
+    this.disk = disk;
+    for (ServerModule module : modules) {
+      int first = commands.size();
+      module.load(this);
+      List<CommandSpec> own =
+          commands.stream().skip(first).map(CommandDefinition::command).toList();
+      server().commands().addModule(new ModuleInfo(module.name(), module.version(), own));
+    }
+  }
+
+  /** The error of the first readiness check that fails; null if none does. */
+  @Nullable String unready() {
+    return readinessChecks.stream()
+        .flatMap(check -> Stream.ofNullable(check.get()))
+        .findFirst()
+        .orElse(null);
+  }
+
+  void resetClient(Session session) {
+    clientResets.forEach(task -> task.accept(session));
+  }
+
+  void close() {
+    closers.reversed().forEach(Runnable::run);
+  }
+
+  @Override
+  public ServerContext server() {
+    return engine.context;
+  }
+
+  @Override
+  public Disk disk() {
+    return disk;
+  }
+
+  @Override
+  public Scheduler timers() {
+    return engine.cron;
+  }
+
+  @Override
+  public Replication replication() {
+    return engine.replication;
+  }
+
+  @Override
+  public Pause pause() {
+    return engine.pause;
+  }
+
+  @Override
+  public boolean isLoading() {
+    return engine.persistence.loading().isRunning();
+  }
+
+  @Override
+  public @Nullable Cluster cluster() {
+    return engine.cluster();
+  }
+
+  @Override
+  public void addCommands(List<CommandDefinition> rows) {
+    commands.addAll(rows);
+  }
+
+  @Override
+  public void addInfo(InfoSection section) {
+    info.add(section);
+  }
+
+  @Override
+  public void addHealthCheck(Supplier<@Nullable HealthWarning> check) {
+    healthChecks.add(check);
+  }
+
+  @Override
+  public void addReadinessCheck(Supplier<@Nullable String> check) {
+    readinessChecks.add(check);
+  }
+
+  @Override
+  public void addLivenessCheck(Watchdog.Part part) {
+    livenessChecks.add(part);
+  }
+
+  @Override
+  public void addRoutes(Function<HttpGateway, Routes> more) {
+    routes.add(more);
+  }
+
+  @Override
+  public void setExternalState(ReplicatedState state, Migration value) {
+    engine.replication.setReplicatedState(state);
+    migration = value;
+  }
+
+  @Override
+  public void onPurge(DiskPurge.Step step) {
+    purges.add(step);
+  }
+
+  @Override
+  public void onClientReset(Consumer<Session> task) {
+    clientResets.add(task);
+  }
+
+  @Override
+  public void onClose(Runnable task) {
+    closers.add(task);
+  }
+}

@@ -1,0 +1,26 @@
+package io.hydrion.engine;
+
+import io.hydrion.config.Directive;
+import io.hydrion.module.ServerModule;
+import io.hydrion.module.event.command.EventModule;
+import io.hydrion.module.json.service.JsonModule;
+import io.hydrion.module.sketch.command.SketchModule;
+import io.hydrion.module.table.service.TableModule;
+import io.hydrion.store.type.ValueTypes;
+import java.util.List;
+
+/** All modules. This is the only place in the server that names one. */
+public final class Modules implements Directive.Provider {
+  public static final List<ServerModule> ALL =
+      List.of(new JsonModule(), new SketchModule(), new TableModule(), new EventModule());
+
+  /** Redis's types of values, and those of some modules. */
+  public static ValueTypes types(List<ServerModule> modules) {
+    return new ValueTypes(modules.stream().flatMap(module -> module.types().stream()).toList());
+  }
+
+  @Override
+  public List<Directive<?>> directives() {
+    return ALL.stream().flatMap(module -> module.directives().stream()).toList();
+  }
+}

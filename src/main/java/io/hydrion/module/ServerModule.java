@@ -1,0 +1,41 @@
+package io.hydrion.module;
+
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.store.object.ObjectType;
+import java.util.List;
+
+/**
+ * A feature beyond Redis's core, such as JSON or the event store. One instance serves all servers
+ * of a process, so it has no state: {@link #load} creates what each server needs.
+ */
+public interface ServerModule {
+  /** Its name in MODULE LIST. Clients look for those of Redis's modules, such as {@code ReJSON}. */
+  String name();
+
+  /** 10,000 times the major version, plus 100 times the minor one, plus the patch. */
+  default int version() {
+    return 1;
+  }
+
+  /** The types of its values. Tools that read snapshots without a server get them too. */
+  default List<ObjectType> types() {
+    return List.of();
+  }
+
+  /** Its settings, each made by {@link io.hydrion.config.DirectiveTypes}. */
+  default List<Directive<?>> directives() {
+    return List.of();
+  }
+
+  /**
+   * The directories in which it keeps files of its own, relative to {@code dir}. Before the server
+   * starts, their encryption is checked, and migrated on request.
+   */
+  default List<String> directories(Settings settings) {
+    return List.of();
+  }
+
+  /** Adds the module to a server that is being built, and has neither clients nor keys yet. */
+  void load(ModuleContext context);
+}

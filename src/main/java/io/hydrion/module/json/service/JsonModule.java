@@ -1,0 +1,32 @@
+package io.hydrion.module.json.service;
+
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.ServerModule;
+import io.hydrion.store.object.ObjectType;
+import java.util.List;
+
+/** JSON documents, as in RedisJSON. */
+public final class JsonModule implements ServerModule {
+  @Override
+  public String name() {
+    return "ReJSON";
+  }
+
+  @Override
+  public int version() {
+    return 8_00_08;
+  }
+
+  @Override
+  public List<ObjectType> types() {
+    return List.of(JsonValue.TYPE);
+  }
+
+  @Override
+  public void load(ModuleContext context) {
+    context.addCommands(JsonReadCommands.TABLE);
+    context.addCommands(JsonWriteCommands.TABLE);
+    context.addCommands(JsonScalarCommands.TABLE);
+    context.addCommands(JsonArrayCommands.TABLE);
+  }
+}

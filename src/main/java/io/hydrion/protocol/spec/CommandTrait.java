@@ -1,0 +1,25 @@
+package io.hydrion.protocol.spec;
+
+/** What the core has to know of a command beyond its flags. COMMAND does not show it. */
+public enum CommandTrait {
+  /** It changes the state of its connection, so a node does not forward it over a pooled one. */
+  BINDS_CONNECTION,
+
+  /**
+   * Its keys name data beside the keyspace, which all databases share. Clients cannot cache its
+   * replies, and what it has done in the background stays done if the slot moves.
+   */
+  EXTERNAL_STATE,
+
+  /** It frees disk space, and needs neither log nor snapshot, so it runs when those fail. */
+  FREES_DISK,
+
+  /** It is read-only, but changes idle times or cursors, so HTTP's GET must not run it. */
+  HAS_SIDE_EFFECTS,
+
+  /** It replies with an element for each key. A cluster gathers those from any slots. */
+  GATHERS_KEYS,
+
+  /** It writes its keys all or none. A cluster splits it only with cluster-split-commands. */
+  SPLITS_ON_REQUEST
+}
