@@ -16,21 +16,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its append log"
-          description: Make room on the disk or repair it.
+          description: Free space on the disk, or repair it.
       - alert: HydrionSaveFailed
         expr: redis_rdb_last_bgsave_status{job="hydrion"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot save a snapshot"
-          description: Make room on the disk or repair it, and run BGSAVE.
+          description: Free space on the disk, or repair it, and run BGSAVE.
       - alert: HydrionRewriteFailed
         expr: redis_aof_last_bgrewrite_status{job="hydrion"} == 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot rewrite its append log"
-          description: Make room on the disk or repair it, and run BGREWRITEAOF.
+          description: Free space on the disk, or repair it, and run BGREWRITEAOF.
       - alert: HydrionEventsFailed
         expr: redis_events_last_write_status{job="hydrion"} == 0 or redis_events_damaged{job="hydrion"} == 1
         for: 1m
@@ -44,7 +44,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
-          description: Make room on the disk or repair it.
+          description: Free space on the disk, or repair it.
       - alert: HydrionTierFailed
         expr: redis_tier_failing{job="hydrion"} == 1
         for: 1m

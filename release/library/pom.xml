@@ -165,6 +165,7 @@
               <artifact>*:*</artifact>
               <excludes>
                 <exclude>io/hydrion/cli/**</exclude>
+                <exclude>io/hydrion/module/*/tool/**</exclude>
                 <exclude>**/module-info.class</exclude>
                 <exclude>**/*.proto</exclude>
                 <exclude>META-INF/MANIFEST.MF</exclude>

@@ -7,6 +7,7 @@ import io.hydrion.engine.Engine;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NativeMemory;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.FileDisk;
@@ -70,7 +71,7 @@ public class DispatchBenchmark {
             new FileDisk(),
             NativeMemory.open());
     worker = engine.backend().newWorker();
-    session = new Session(1, new Nowhere(), "jmh:0", "jmh:0", true, false, 0);
+    session = new Session(1, new Nowhere(), new SessionAddresses("jmh:0", "jmh:0", true, false), 0);
     session.setAuthenticated(true);
     String value = "v".repeat(64);
     for (int i = 0; i < keys; i++) {

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LocalDeployment implements AutoCloseable {
   private static final String HOST = "127.0.0.1";
-  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final long POLL_NANOS = 1_000_000;
 
   private final List<String> directives;
@@ -363,7 +363,7 @@ public final class LocalDeployment implements AutoCloseable {
       long offset = role(primary).offset();
       for (Hydrion replica : replicas(primary)) {
         while (role(replica).offset() < offset) {
-          if (System.nanoTime() - began > PATIENCE.toNanos()) {
+          if (System.nanoTime() - began > TIMEOUT.toNanos()) {
             throw new IllegalStateException("the replica on port " + replica.port() + " lags");
           }
           LockSupport.parkNanos(POLL_NANOS);

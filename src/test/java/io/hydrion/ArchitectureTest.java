@@ -58,7 +58,7 @@ class ArchitectureTest {
           store.zset store.stream store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot
-          execution.session execution.tracking execution.metrics
+          execution.session execution.state execution.change execution.tracking execution.metrics execution.worker
           execution execution.eviction execution.expiry execution.tier execution.replay execution.dispatch
           script persistence.lifecycle replication
           cluster.topology cluster cluster.controller cluster.migration
@@ -67,7 +67,7 @@ class ArchitectureTest {
           command command.string command.hash command.list command.set command.zset command.stream
           command.array command.geo command.key command.connection command.script
           command.replication command.cluster command.info command.server
-          module MODULES
+          cli.client module MODULES
           engine cli.backup cli.shell cli . junit
           """);
 
@@ -77,9 +77,9 @@ class ArchitectureTest {
           """
           json json.path json.service sketch sketch.command
           table.data table.encoding table table.expression table.plan table.sql table.aggregate
-          table.cpu table.gpu table.format table.typed table.service
+          table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
-          event.command
+          event.command event.tool
           """);
 
   /** What every package may use. */

@@ -440,7 +440,7 @@ class FullCacheTest extends FullCacheFixture {
   }
 
   @Test
-  void slowWriters_thatTogetherExceedTheClientsAllowance_wait() throws Exception {
+  void slowWriters_thatTogetherExceedTheClientsQuota_wait() throws Exception {
     start(true, "--maxmemory 100mb --maxmemory-policy allkeys-lru");
     write(110 * MB, 10_000);
     byte[] head = Bytes.of("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$240000\r\n" + "x".repeat(70_000));

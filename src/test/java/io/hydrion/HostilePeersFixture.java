@@ -34,7 +34,7 @@ import redis.clients.jedis.Pipeline;
  */
 abstract class HostilePeersFixture {
   static final int MB = 1 << 20;
-  static final int TIMEOUT_MS = 60_000;
+  static final int TIMEOUT_MILLIS = 60_000;
   static final String HEAD = " HTTP/1.1\r\nHost: localhost\r\n";
   static final String PASSWORD = "Authorization: Bearer secret\r\n";
   static final String NOBODY = "Basic " + Base64.getEncoder().encodeToString(Bytes.of("nobody:x"));
@@ -71,7 +71,7 @@ abstract class HostilePeersFixture {
   }
 
   static ConditionFactory await() {
-    return Awaitility.await().atMost(Duration.ofMillis(TIMEOUT_MS));
+    return Awaitility.await().atMost(Duration.ofMillis(TIMEOUT_MILLIS));
   }
 
   static List<String> words(String text) {
@@ -79,7 +79,7 @@ abstract class HostilePeersFixture {
   }
 
   Jedis login(String user, String password) {
-    Jedis jedis = new Jedis("127.0.0.1", port, TIMEOUT_MS);
+    Jedis jedis = new Jedis("127.0.0.1", port, TIMEOUT_MILLIS);
     jedis.auth(user, password);
     return jedis;
   }
@@ -103,7 +103,7 @@ abstract class HostilePeersFixture {
 
   Socket connect(int to) throws IOException {
     Socket socket = new Socket("127.0.0.1", to);
-    socket.setSoTimeout(TIMEOUT_MS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     sockets.add(socket);
     return socket;
   }

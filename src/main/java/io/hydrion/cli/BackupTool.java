@@ -1,7 +1,10 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.backup.Backup;
+import io.hydrion.cli.backup.Deployment;
 import io.hydrion.cli.backup.Progress;
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
@@ -29,7 +32,7 @@ public final class BackupTool extends Tool {
   @Parameters(index = "0", paramLabel = "FOLDER")
   private Path folder = Path.of("");
 
-  @Mixin private ServerOptions server = new ServerOptions();
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   @Option(names = "--key-file", paramLabel = "FILE", description = "encrypt with this key")
   private @Nullable Path keyFile;
@@ -47,20 +50,20 @@ public final class BackupTool extends Tool {
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     return keyFile != null && allowsPlaintext
         ? "--key-file and --plaintext exclude each other"
         : server.validate();
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       Disk disk = new PrivateDisk();
       Disk contents =
           keyFile == null ? disk : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
       Progress progress = new Progress(out::println, Clock.system());
-      new Backup(server.deployment(), disk, contents, folder, allowsPlaintext, progress)
+      new Backup(Deployment.of(server), disk, contents, folder, allowsPlaintext, progress)
           .run(attempts);
       return 0;
     } catch (IOException e) {

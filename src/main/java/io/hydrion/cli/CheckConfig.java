@@ -2,6 +2,7 @@ package io.hydrion.cli;
 
 import static io.hydrion.config.Directives.LOG_FORMAT;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.DryRun;
 import io.hydrion.engine.Exposure;
@@ -37,7 +38,7 @@ final class CheckConfig extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       DryRun config = DryRun.load(Path.of(file), environment);
       PersistenceBackends.named(config.settings().get(LOG_FORMAT), LOG_FORMAT::error);

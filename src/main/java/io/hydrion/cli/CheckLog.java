@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.module.event.segment.EventSegments;
 import io.hydrion.persistence.aof.AofDirectory;
@@ -42,7 +43,7 @@ import picocli.CommandLine.Parameters;
 public final class CheckLog extends Tool {
 
   private static final String MANIFEST = ".manifest";
-  private static final long PROGRESS_EVERY_NS = 2_000_000_000;
+  private static final long PROGRESS_EVERY_NANOS = 2_000_000_000;
 
   private final InputStream in;
   private final Disk plainDisk;
@@ -93,7 +94,7 @@ public final class CheckLog extends Tool {
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     if (timestamp < 0) {
       return "SECONDS cannot be negative";
     }
@@ -103,7 +104,7 @@ public final class CheckLog extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     return check(Path.of(log).toAbsolutePath().normalize(), wantsFix, isConfirmed, timestamp);
   }
 
@@ -350,7 +351,7 @@ public final class CheckLog extends Tool {
 
   /** Counts the records and bytes read. */
   private final class Reading implements LogSink {
-    private long printedNs = clock.nanos();
+    private long printedNanos = clock.nanos();
     private @Nullable String snapshot;
     private long keys;
     private long records;
@@ -378,8 +379,8 @@ public final class CheckLog extends Tool {
     @Override
     public void progress(long read, long total) {
       long now = clock.nanos();
-      if (now - printedNs >= PROGRESS_EVERY_NS) {
-        printedNs = now;
+      if (now - printedNanos >= PROGRESS_EVERY_NANOS) {
+        printedNanos = now;
         out.print("Checked " + read * 100 / Math.max(1, total) + "%, " + records + " records\n");
         out.flush();
       }

@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Modules;
@@ -42,7 +43,7 @@ import picocli.CommandLine.Parameters;
     })
 public final class CheckRdb extends Tool {
 
-  private static final long PROGRESS_EVERY_NS = 2_000_000_000;
+  private static final long PROGRESS_EVERY_NANOS = 2_000_000_000;
 
   private final Disk disk;
   private final Clock clock;
@@ -64,7 +65,7 @@ public final class CheckRdb extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     return check(Path.of(file));
   }
 
@@ -109,7 +110,7 @@ public final class CheckRdb extends Tool {
     private final RdbFileReader reader;
     private final long size;
     private final long startMs = clock.millis();
-    private long printedNs = clock.nanos();
+    private long printedNanos = clock.nanos();
     private final Map<String, Long> types = new TreeMap<>();
     private int database = -1;
     private String key = "";
@@ -249,8 +250,8 @@ public final class CheckRdb extends Tool {
     @Override
     public void progress(long bytes) {
       long now = clock.nanos();
-      if (now - printedNs >= PROGRESS_EVERY_NS) {
-        printedNs = now;
+      if (now - printedNanos >= PROGRESS_EVERY_NANOS) {
+        printedNanos = now;
         info(bytes, "Checked " + bytes * 100 / Math.max(1, size) + "%, " + keys + " keys");
         out.flush();
       }

@@ -5,7 +5,9 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.cli.backup.Deployment;
 import io.hydrion.cli.backup.Member;
 import io.hydrion.cli.backup.Reimport;
-import io.hydrion.cli.shell.RespConnection;
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.RespConnection;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -19,12 +21,10 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
       "leave: the server gives its slots to the other nodes, and leaves the cluster.",
       "recover: goes on with the nodes that answer, also if they are no majority. Replicas replace"
           + " lost primaries. First make sure that the other nodes are stopped.",
-      "reimport: sends the keys, functions and events of a FILE that a node has set aside to the"
+      "reimport: sends the keys, functions and events of a FILE that a node has quarantined to the"
           + " cluster."
     })
 public final class ClusterAdmin extends Tool {
@@ -56,15 +56,6 @@ public final class ClusterAdmin extends Tool {
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "FILE")
   private @Nullable Path file;
-
-  @Option(names = "--host", description = "of any node; default: ${DEFAULT-VALUE}")
-  private String host = "127.0.0.1";
-
-  @Option(names = "--port", description = "default: ${DEFAULT-VALUE}")
-  private int port = 6379;
-
-  @Option(names = "--password", description = "default: $HYDRION_REQUIREPASS")
-  private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
 
   @Option(
       names = "--forget",
@@ -84,24 +75,24 @@ public final class ClusterAdmin extends Tool {
 
   @Mixin private KeyFileOption keyFile = new KeyFileOption();
 
-  @Mixin private TlsOptions tls = new TlsOptions();
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   public ClusterAdmin(PrintStream out) {
     super(out);
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     if (!List.of("status", "leave", "recover", "reimport").contains(task)) {
       return "no task " + task;
     } else if (task.equals("reimport") == (file == null)) {
       return "reimport needs a FILE, and other tasks take none";
     }
-    return forgets && !task.equals("recover") ? "--forget belongs to recover" : tls.validate();
+    return forgets && !task.equals("recover") ? "--forget belongs to recover" : server.validate();
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       return switch (task) {
         case "leave" -> leave();
@@ -110,14 +101,14 @@ public final class ClusterAdmin extends Tool {
         default -> status();
       };
     } catch (IOException e) {
-      out.println(host + ":" + port + ": " + e.getMessage());
+      out.println(server.host + ":" + server.port + ": " + e.getMessage());
       return 1;
     }
   }
 
   private int leave() throws IOException {
     try (RespConnection node =
-        new RespConnection(host, port, tls.context(), password, Integer.MAX_VALUE)) {
+        server.connect(server.host, server.port, RespConnection.NO_TIMEOUT)) {
       out.println(node.call("CLUSTER", "LEAVE"));
       return 0;
     }
@@ -125,7 +116,7 @@ public final class ClusterAdmin extends Tool {
 
   private int recover() throws IOException {
     try (RespConnection node =
-        new RespConnection(host, port, tls.context(), password, Integer.MAX_VALUE)) {
+        server.connect(server.host, server.port, RespConnection.NO_TIMEOUT)) {
       if (forgets) {
         node.call("CLUSTER", "RECOVER", "FORGET");
       } else {
@@ -163,7 +154,7 @@ public final class ClusterAdmin extends Tool {
   private List<Member> members(RespConnection node) throws IOException {
     return node.call("CLUSTER", "NODES")
         .lines()
-        .map(line -> Member.parse(line, host, false))
+        .map(line -> Member.parse(line, server.host, false))
         .toList();
   }
 
@@ -171,7 +162,7 @@ public final class ClusterAdmin extends Tool {
     Reimport reimport = new Reimport(pattern, replaces);
     try {
       Disk disk = keyFile.open(new FileDisk(), List.of(from));
-      reimport.run(disk, from, new Deployment(tls.network(), host, port, null, password));
+      reimport.run(disk, from, Deployment.of(server));
       return 0;
     } catch (IOException e) {
       out.println("The import has stopped, and can be repeated: " + OsErrors.textWithFile(e));
@@ -196,10 +187,9 @@ public final class ClusterAdmin extends Tool {
     Map<String, String> info;
     List<Member> nodes;
     List<String> problems;
-    try (RespConnection any =
-        new RespConnection(host, port, tls.context(), password, TIMEOUT_MILLIS)) {
+    try (RespConnection any = server.connect(server.host, server.port, TIMEOUT_MILLIS)) {
       info = fields(any.call("CLUSTER", "INFO"));
-      problems = problems(any, info);
+      problems = any.call("CLUSTER", "PROBLEMS").lines().toList();
       nodes = members(any);
     }
     Map<String, Member> byId = new HashMap<>();
@@ -227,17 +217,16 @@ public final class ClusterAdmin extends Tool {
       boolean serves = details.get(member.id()) instanceof Details own && isUp(own.info);
       down -= serves && !member.hasFailed() ? member.slots().cardinality() : 0;
     }
-    out.println(
-        !hasLeader(info)
-            ? describeMinority(nodes, details)
-            : !isUp(info)
-                ? "The cluster is down."
-                : down > 0 ? down + " slots are down." : "All slots are served.");
+    if (isUp(info)) {
+      out.println(down > 0 ? down + " slots are down." : "All slots are served.");
+    } else {
+      out.println(hasLeader(info) ? "The cluster is down." : describeMinority(nodes, details));
+    }
     printHealth(info, byId);
     problems.forEach(out::println);
     for (Member member : nodes) {
       if (details.get(member.id()) instanceof Details own) {
-        printSetAside(member, own.info);
+        printQuarantine(member, own.info);
       }
     }
     return isUp(info) && down == 0 ? 0 : 1;
@@ -266,17 +255,6 @@ public final class ClusterAdmin extends Tool {
     return "ok".equals(info.get("cluster_state"));
   }
 
-  private static List<String> problems(RespConnection node, Map<String, String> info) {
-    try {
-      return node.call("CLUSTER", "PROBLEMS").lines().toList();
-    } catch (IOException e) { // an older build has them only without their colons
-      return IntStream.range(0, info.size())
-          .mapToObj(i -> info.get("cluster_problem_" + i))
-          .filter(Objects::nonNull)
-          .toList();
-    }
-  }
-
   private void printHealth(Map<String, String> info, Map<String, Member> byId) {
     Member leader = byId.get(info.getOrDefault("cluster_leader", ""));
     if (leader != null) {
@@ -297,18 +275,17 @@ public final class ClusterAdmin extends Tool {
   }
 
   /** Each node knows only of its own files. */
-  private void printSetAside(Member node, Map<String, String> info) {
-    String files = info.getOrDefault("cluster_set_aside_files", "0");
+  private void printQuarantine(Member node, Map<String, String> info) {
+    String files = info.getOrDefault("cluster_quarantine_files", "0");
     if (!files.equals("0")) {
       out.println(
-          "%s has set data aside that the cluster may lack (files: %s). See its log, and hydrion cluster reimport."
+          "%s has quarantined data that the cluster may lack (files: %s). See its log, and hydrion cluster reimport."
               .formatted(node.address(), files));
     }
   }
 
   private @Nullable Details details(Member member, Map<String, Member> byId) {
-    try (RespConnection node =
-        new RespConnection(member.host(), member.port(), tls.context(), password, TIMEOUT_MILLIS)) {
+    try (RespConnection node = server.connect(member.host(), member.port(), TIMEOUT_MILLIS)) {
       String keys = node.call("DBSIZE");
       if (!node.call("CLUSTER", "MYID").equals(member.id())) {
         return null; // another node has its address, as after the loss of its directory

@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.Tool;
 import java.io.PrintStream;
 import picocli.AutoComplete;
 import picocli.CommandLine.Command;
@@ -14,7 +15,7 @@ final class Completion extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     out.print(AutoComplete.bash("hydrion", spec().root().commandLine()));
     return 0;
   }

@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
@@ -42,7 +43,7 @@ public final class Decrypt extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       Disk disk = new EncryptedDisk(new FileDisk(), EncryptionKeys.read(Path.of(keyFile)));
       try (Disk.Input in = disk.open(Path.of(from))) {

@@ -1,12 +1,14 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.shell.RespConnection;
+import io.hydrion.cli.client.RespConnection;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.engine.Server;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -28,7 +30,7 @@ import picocli.CommandLine.Option;
     })
 final class Demo extends Tool {
   private static final String HOST = "127.0.0.1";
-  private static final long TIMEOUT_MILLIS = 60_000;
+  private static final int TIMEOUT_MILLIS = 60_000;
   private static final long TICK_MILLIS = 100;
 
   @Option(names = "--port", description = "for Redis clients; default: a free one")
@@ -44,7 +46,7 @@ final class Demo extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     CountDownLatch cleaned = new CountDownLatch(1);
     Runnable stop =
         () -> {
@@ -111,7 +113,8 @@ final class Demo extends Tool {
   }
 
   private static RespConnection connect(Server server, String name) throws IOException {
-    RespConnection client = new RespConnection(HOST, server.port(), null, null, TIMEOUT_MILLIS);
+    RespConnection client =
+        RespConnection.open(new SocketNetwork(), HOST, server.port(), null, null, TIMEOUT_MILLIS);
     try {
       client.call("CLIENT", "SETNAME", name);
       return client;

@@ -1,6 +1,6 @@
 package io.hydrion.cli;
 
-import io.hydrion.cli.shell.RespConnection;
+import io.hydrion.cli.client.RespConnection;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.LocalDate;

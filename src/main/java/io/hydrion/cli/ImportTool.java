@@ -4,6 +4,9 @@ import io.hydrion.cli.backup.Deployment;
 import io.hydrion.cli.backup.LiveImport;
 import io.hydrion.cli.backup.Progress;
 import io.hydrion.cli.backup.UserRules;
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.TlsOptions;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.time.Clock;
@@ -55,7 +58,7 @@ public final class ImportTool extends Tool {
   @Option(names = "--from-key", paramLabel = "FILE", description = "as --key")
   private @Nullable Path fromKey;
 
-  @Mixin private ServerOptions server = new ServerOptions();
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   @Option(names = "--users", paramLabel = "add|replace|skip", description = RestoreTool.USERS)
   private UserRules.Mode users = UserRules.Mode.ADD;
@@ -78,7 +81,7 @@ public final class ImportTool extends Tool {
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     if (!ADDRESS.matcher(from).matches()) {
       return "--from needs HOST:PORT";
     }
@@ -87,7 +90,7 @@ public final class ImportTool extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     int colon = from.lastIndexOf(':');
     try {
       Deployment source =
@@ -97,7 +100,9 @@ public final class ImportTool extends Tool {
               Integer.parseInt(from.substring(colon + 1)),
               fromUser,
               fromPassword);
-      run(new LiveImport(source, server.deployment(), new Progress(out::println, Clock.system())));
+      run(
+          new LiveImport(
+              source, Deployment.of(server), new Progress(out::println, Clock.system())));
       return 0;
     } catch (IOException e) {
       out.println("The import has failed: " + Printable.line(OsErrors.textWithFile(e)));

@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.io.EncryptionKeys;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -29,7 +30,7 @@ public final class Keygen extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       if (rotates) {
         EncryptionKeys.rotate(Path.of(file));

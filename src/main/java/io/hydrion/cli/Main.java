@@ -2,11 +2,16 @@ package io.hydrion.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.cli.client.Tool;
+import io.hydrion.module.event.tool.Stress;
+import io.hydrion.module.table.tool.GpuTool;
+import io.hydrion.module.table.tool.TableTool;
 import io.hydrion.util.Version;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -69,7 +74,14 @@ public final class Main {
     System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
   }
 
-  static CommandLine commandLine(PrintStream out, Tool... tools) {
+  /** Runs one tool with these arguments, and returns the exit status. */
+  public static int run(Tool tool, List<String> args) {
+    Stream<String> name = Stream.of(tool.getClass().getAnnotation(Command.class).name());
+    return commandLine(tool.out(), tool)
+        .execute(Stream.concat(name, args.stream()).toArray(String[]::new));
+  }
+
+  private static CommandLine commandLine(PrintStream out, Tool... tools) {
     CommandLine line = new CommandLine(new Main());
     line.getCommandSpec()
         .version("Hydrion server v=" + Version.text() + " java=" + Runtime.version() + " bits=64");

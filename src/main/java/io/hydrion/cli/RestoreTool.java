@@ -1,8 +1,11 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.backup.Deployment;
 import io.hydrion.cli.backup.Progress;
 import io.hydrion.cli.backup.Restore;
 import io.hydrion.cli.backup.UserRules;
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
@@ -35,7 +38,7 @@ public final class RestoreTool extends Tool {
   @Option(names = "--check", description = "only check the backup; needs no server")
   private boolean onlyChecks;
 
-  @Mixin private ServerOptions server = new ServerOptions();
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   @Option(names = "--key-file", paramLabel = "FILE", description = "of an encrypted backup")
   private @Nullable Path keyFile;
@@ -51,12 +54,12 @@ public final class RestoreTool extends Tool {
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     return server.validate();
   }
 
   @Override
-  int run() {
+  protected int run() {
     try {
       Disk disk = new FileDisk();
       Disk decrypting =
@@ -64,7 +67,7 @@ public final class RestoreTool extends Tool {
       Restore restore =
           new Restore(disk, decrypting, folder, new Progress(out::println, Clock.system()));
       if (!onlyChecks) {
-        restore.into(server.deployment(), users, allowsEviction);
+        restore.into(Deployment.of(server), users, allowsEviction);
       }
       return 0;
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGINT;
 import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGTERM;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
@@ -90,7 +91,7 @@ final class Serve extends Tool {
   }
 
   @Override
-  int run() {
+  protected int run() {
     Config config;
     try {
       config = Config.load(args, environment, in);

@@ -1,9 +1,11 @@
 package io.hydrion.cli;
 
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.ShellSession;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.cli.shell.Prompt;
 import io.hydrion.cli.shell.ReplyPrinter;
 import io.hydrion.cli.shell.Shell;
-import io.hydrion.cli.shell.ShellSession;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -36,7 +38,10 @@ import picocli.CommandLine.Parameters;
           + " error."
     })
 public final class ShellTool extends Tool {
-  @Mixin private SessionOptions server = new SessionOptions();
+  @Option(names = "-n", description = "a database's number or a store's name")
+  private String database = "0";
+
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   @Option(names = "-x", description = "read the last argument from standard input")
   private boolean readsArgument;
@@ -80,7 +85,7 @@ public final class ShellTool extends Tool {
   }
 
   @Override
-  @Nullable String validate() {
+  protected @Nullable String validate() {
     if (command.stream().anyMatch(word -> word.contains("\ufffd"))) { // the JVM has replaced bytes
       return "an argument is not UTF-8: pass it with -x, or quoted as \"\\xff\" on standard input";
     }
@@ -89,11 +94,11 @@ public final class ShellTool extends Tool {
 
   @Override
   @SuppressWarnings("SystemConsoleNull") // since Java 25 it is null again without a terminal
-  int run() {
+  protected int run() {
     boolean isInteractive = System.console() != null;
     boolean isWatched = isInteractive || Boolean.getBoolean("hydrion.terminal"); // by the launcher
     ReplyPrinter printer = new ReplyPrinter(out, err, isRaw == null ? !isWatched : isRaw);
-    try (ShellSession session = server.open()) {
+    try (ShellSession session = server.open(database)) {
       Shell shell = new Shell(session, printer);
       if (command.isEmpty() && isInteractive) {
         Prompt.run(shell, history);

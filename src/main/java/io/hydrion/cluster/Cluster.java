@@ -29,7 +29,6 @@ import io.hydrion.config.ClusterFile;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.session.BlockedClient;
@@ -38,6 +37,7 @@ import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.execution.tracking.Cause;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
@@ -79,7 +79,7 @@ public final class Cluster implements AutoCloseable {
   private static final long CHANGE_SECONDS_MAX = 10;
 
   /** How long forgetting an already forgotten node still succeeds. */
-  private static final long FORGOTTEN_MS = 60_000;
+  private static final long FORGOTTEN_MILLIS = 60_000;
 
   private static final long ANNOUNCE_SECONDS_MAX = 2;
 
@@ -140,31 +140,28 @@ public final class Cluster implements AutoCloseable {
       Announcement announcement,
       ServerContext context,
       CommandExecutor executor,
-      Sessions sessions,
       Replication replication,
-      Scheduler timers,
-      Pause pause,
       @Nullable ForwardingTransport transport) {
+    pause = context.pause();
+    timers = context.timers();
+    sessions = context.sessions();
     this.id = id;
     this.quorum = quorum;
     this.context = context;
     this.executor = executor;
-    this.sessions = sessions;
     this.replication = replication;
-    this.pause = pause;
-    this.timers = timers;
     settings = context.settings();
     this.announcement = announcement;
     announced = announcement.info();
     log = new ServiceLog(this, context.clock());
     pubSub = context.pubSub();
-    proxy = new Proxy(this, context, timers, transport);
+    proxy = new Proxy(this, context, transport);
     stores = new ClusterStores(this, context, executor);
     interceptor = new SlotInterceptor(this, proxy, context);
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
-    inSync = new InSyncReplicas(context, replication, timers, view);
+    inSync = new InSyncReplicas(context, replication, view);
     replication.ackTracker().setInSync(inSync::offset);
     replication.setMayTakeOver(this::mayTakeOver);
     // A lease may come while the files load, before the node has taken its role.
@@ -524,7 +521,7 @@ public final class Cluster implements AutoCloseable {
   public boolean hasForgotten(String node) {
     synchronized (forgotten) {
       Long since = forgotten.get(node);
-      return since != null && context.clock().monotonicMillis() - since < FORGOTTEN_MS;
+      return since != null && context.clock().monotonicMillis() - since < FORGOTTEN_MILLIS;
     }
   }
 
@@ -771,14 +768,12 @@ public final class Cluster implements AutoCloseable {
       return;
     }
     int slot = old.slots(id).nextSetBit(0);
-    Node owner = next.owner(slot);
-    if (owner != null && owner.id().equals(old.moves().get(slot))) {
+    if (next.owner(slot) instanceof Node owner && owner.id().equals(old.moves().get(slot))) {
       Thread.startVirtualThread(
           () -> {
             next.replicas(id)
                 .forEach(node -> change(new TopologyChange.Replicate(node.id(), owner.id())));
-            String error = change(new TopologyChange.Replicate(id, owner.id()));
-            if (error != null) {
+            if (change(new TopologyChange.Replicate(id, owner.id())) instanceof String error) {
               LOG.warn("This node stays a primary without slots: {}", error);
             }
           });
@@ -788,8 +783,7 @@ public final class Cluster implements AutoCloseable {
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */
   private void redirectWaiting() {
     for (Session session : sessions.all()) {
-      BlockedClient waiter = session.waiter();
-      if (waiter != null && !waiter.keys.isEmpty()) {
+      if (session.waiter() instanceof BlockedClient waiter && !waiter.keys.isEmpty()) {
         int slot = slot(waiter.keys.get(0));
         String error = interceptor.refuseWaiting(session, slot);
         if (error == null) {

@@ -21,9 +21,9 @@ public final class ClusterRecovery {
   private static final long RETRY_MILLIS = 100;
 
   /** How long it goes on without progress: some leases for a new leader, and this. */
-  private static final long PATIENCE_MILLIS = 30_000;
+  private static final long TIMEOUT_MILLIS = 30_000;
 
-  private static final int PATIENCE_LEASES = 4;
+  private static final int TIMEOUT_LEASES = 4;
 
   private final Cluster cluster;
   private final ServerContext context;
@@ -61,8 +61,8 @@ public final class ClusterRecovery {
   private @Nullable String repeat(Function<Map<String, Long>, @Nullable String> step) {
     long until =
         context.clock().monotonicMillis()
-            + PATIENCE_MILLIS
-            + PATIENCE_LEASES * context.settings().get(CLUSTER_NODE_TIMEOUT);
+            + TIMEOUT_MILLIS
+            + TIMEOUT_LEASES * context.settings().get(CLUSTER_NODE_TIMEOUT);
     try {
       while (true) {
         Map<String, Long> survivors = cluster.quorum().recover();

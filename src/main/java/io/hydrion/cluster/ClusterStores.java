@@ -1,6 +1,5 @@
 package io.hydrion.cluster;
 
-import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.StoreCatalog;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -8,9 +7,10 @@ import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Databases;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
@@ -167,9 +167,6 @@ public final class ClusterStores {
 
   /** Sets the entries that follow from the newest catalog, if there are any. */
   private void change(Function<StoreCatalog, Map<String, String>> plan) {
-    require(
-        cluster.view().topology().version() >= ClusterVersions.STORES,
-        "stores need cluster version " + ClusterVersions.STORES + ": upgrade all nodes");
     String revision = Long.toString(newId());
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       StoreCatalog catalog = catalog();
@@ -360,7 +357,7 @@ public final class ClusterStores {
   }
 
   private static void drop(Worker worker, StoreDefinition store) {
-    worker.request().db().dropStore(store.number());
+    Databases.dropStore(worker.request().db(), store.number());
     log(worker, List.of("STORE.DROP", store.name()));
   }
 

@@ -37,7 +37,7 @@ final class Forwarder implements ClusterState.Forwarding {
    *   - Redirected commands are sent again together, when all others have their replies.
    */
   private static final int ATTEMPTS_MAX = 100;
-  private static final long RETRY_MS = 20;
+  private static final long RETRY_MILLIS = 20;
 
   /** The client's next command waits while its earlier ones take this much memory. */
   private static final long IN_FLIGHT_BYTES_MAX = 1 << 20;
@@ -312,7 +312,7 @@ final class Forwarder implements ClusterState.Forwarding {
         resumes = isPostponed;
         isPostponed = false;
       } else if (inFlight == 0) {
-        var unused = timers.after(Math.min(attempts++, RETRY_MS), this::sendAgain);
+        var unused = timers.after(Math.min(attempts++, RETRY_MILLIS), this::sendAgain);
       }
     }
     if (isFinal) {
@@ -375,8 +375,7 @@ final class Forwarder implements ClusterState.Forwarding {
   }
 
   private void watched(Watch next) {
-    Watch before = watch;
-    if (before != null && before.link != next.link) {
+    if (watch instanceof Watch before && before.link != next.link) {
       unwatch();
       session.watched().setDirty(true); // changes to the earlier keys may have gone unnoticed
     }
@@ -437,8 +436,7 @@ final class Forwarder implements ClusterState.Forwarding {
   /** Ends the wait, which may not have begun yet; the command is then sent again. */
   @Override
   public void checkPermissions() {
-    Call call = blocked;
-    if (call != null && !isClosed && hasOldRules(call)) {
+    if (blocked instanceof Call call && !isClosed && hasOldRules(call)) {
       ownUnblocks.incrementAndGet();
       var unused =
           unblock(true)
@@ -447,7 +445,7 @@ final class Forwarder implements ClusterState.Forwarding {
                     if (!Arrays.equals(reply, UNBLOCKED)) {
                       takeOwnUnblock();
                     }
-                    var unusedTimer = timers.after(RETRY_MS, this::checkPermissions);
+                    var unusedTimer = timers.after(RETRY_MILLIS, this::checkPermissions);
                   });
     }
   }

@@ -6,7 +6,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
@@ -68,9 +68,8 @@ public final class InSyncReplicas {
     }
   }
 
-  InSyncReplicas(
-      ServerContext context, Replication replication, Scheduler timers, TopologyView view) {
-    this.timers = timers;
+  InSyncReplicas(ServerContext context, Replication replication, TopologyView view) {
+    timers = context.timers();
     replicas = replication.replicas();
     history = replication.history();
     this.view = view;
@@ -147,8 +146,7 @@ public final class InSyncReplicas {
   /** This node's replicas in the topology. Other followers can never take over. */
   private Set<String> listed() {
     Set<String> names = new HashSet<>();
-    Node self = view.self();
-    if (self != null) {
+    if (view.self() instanceof Node self) {
       for (Node node : view.topology().replicas(self.id())) {
         names.add(node.id());
       }

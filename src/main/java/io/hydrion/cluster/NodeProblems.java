@@ -8,7 +8,6 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.session.Session;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Slots;
@@ -48,7 +47,7 @@ public final class NodeProblems {
     Stream<String> own =
         Stream.of(
                 writeError(),
-                replication.setAside().problem(),
+                replication.quarantine().problem(),
                 brokenLink(),
                 importMode(),
                 openSlot,
@@ -90,7 +89,7 @@ public final class NodeProblems {
 
   private @Nullable String importMode() {
     return context.flags().isImporting()
-            && context.sessions().all().stream().noneMatch(Session::isImportSource)
+            && context.sessions().all().stream().noneMatch(each -> each.modes().isImportSource)
         ? "neither expires nor evicts keys, although no import is connected. Send it CONFIG SET"
             + " import-mode no."
         : null;

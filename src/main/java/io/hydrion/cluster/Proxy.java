@@ -60,14 +60,10 @@ final class Proxy {
   private final @Nullable Feeds notifications;
   private final @Nullable Feeds invalidations;
 
-  Proxy(
-      Cluster cluster,
-      ServerContext context,
-      Scheduler timers,
-      @Nullable ForwardingTransport transport) {
+  Proxy(Cluster cluster, ServerContext context, @Nullable ForwardingTransport transport) {
+    timers = context.timers();
     this.transport = transport;
     this.cluster = cluster;
-    this.timers = timers;
     memory = context.clientMemory();
     tracking = context.tracking();
     notifications = feeds(new NotificationRelay(context), context.clock());
@@ -350,8 +346,7 @@ final class Proxy {
 
   /** Writes a command, or all of a transaction. */
   private static void write(Request request, RespWriter out) {
-    Transaction transaction = request.session().transaction();
-    if (transaction != null) {
+    if (request.session().transaction() instanceof Transaction transaction) {
       out.array(1);
       out.bulk("MULTI");
       transaction.commands().forEach(command -> write(command, out));

@@ -140,7 +140,7 @@ final class ScatterGather {
     }
   }
 
-  /** Sends nothing before all parts have found room on the heap. */
+  /** Sends nothing before all parts have found space on the heap. */
   private static void send(
       Forwarder forwarder, TopologyView view, Request request, Consumer<OwnedBytes> then) {
     Topology topology = view.topology();

@@ -142,8 +142,7 @@ public final class SharedState {
   /** Replaces the users on all nodes by those of this node's file (ACL LOAD). */
   public @Nullable String loadUsers() {
     Map<String, AclRules> loaded = new HashMap<>();
-    String error = users.read(loaded);
-    if (error != null) {
+    if (users.read(loaded) instanceof String error) {
       return "ERR " + error;
     }
     Map<String, String> values = new HashMap<>();

@@ -87,7 +87,7 @@ public final class BulkList {
     int size = Math.max(doubled, least);
     closePage();
     try {
-      page = request.allocate(size);
+      page = request.memory().allocate(size);
       full = false;
     } catch (NoMemoryException e) {
       page = Bytes.EMPTY;
@@ -117,7 +117,7 @@ public final class BulkList {
 
   private void writeAll(RespWriter out) {
     for (byte[] full = pages.poll(); full != null; full = pages.poll()) {
-      request.unreserve(full.length); // it counts as the client's now
+      request.memory().unreserve(full.length); // it counts as the client's now
       out.raw(full);
     }
     out.raw(page, 0, length);
@@ -129,7 +129,6 @@ public final class BulkList {
     page = Bytes.EMPTY;
     length = 0;
     fullPageBytes = 0;
-
     count = 0;
   }
 

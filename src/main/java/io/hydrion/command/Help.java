@@ -1,15 +1,31 @@
 package io.hydrion.command;
 
-import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.SyntaxParser;
+import java.util.Comparator;
+import java.util.Locale;
+import java.util.Objects;
 
-/** The replies of the HELP subcommands. */
+/** The HELP subcommands. */
 public final class Help {
   private Help() {}
 
-  /** A handler that does {@link #reply}. */
-  public static CommandHandler of(String container, String lines) {
-    return (request, out) -> reply(out, container, lines);
+  /** The handler of a container's HELP: the syntax and the summary of each subcommand's row. */
+  public static void subcommands(Request request, RespWriter out) {
+    CommandSpec container = Objects.requireNonNull(request.command().parent());
+    StringBuilder lines = new StringBuilder();
+    container.subcommands().values().stream()
+        .filter(each -> each != request.command() && !each.isSystem())
+        .sorted(Comparator.comparing(CommandSpec::name))
+        .forEach(
+            each -> {
+              String call =
+                  each.name().toUpperCase(Locale.ROOT) + ' ' + SyntaxParser.plain(each.syntax());
+              lines.append(call.strip()).append("\n    ").append(each.summary()).append('\n');
+            });
+    reply(out, container.name().toUpperCase(Locale.ROOT), lines.toString());
   }
 
   /**

@@ -12,6 +12,7 @@ import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
@@ -186,7 +187,7 @@ public final class KeyWalk {
       int shard = keyspace.shardIndexOfSlot(slot);
       Partition partition = keyspace.shard(shard).partition(database);
       Entry entry = new Entry();
-      Partition.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
+      PartitionScanner.Visitor visitor = key -> visit(Objects.requireNonNull(partition), key);
       reader.now = clock.millis();
       long until = reader.work + STEP;
       boolean readsDisk =
@@ -202,7 +203,7 @@ public final class KeyWalk {
           bucket = 0;
           reader.work++;
         } else {
-          bucket = partition.scanOnce(slot, bucket, entry, visitor, wantsMore);
+          bucket = partition.scanner().scanOnce(slot, bucket, entry, visitor, wantsMore);
           reader.work += bucketWork;
         }
         slot += bucket == 0 ? 1 : 0;

@@ -31,18 +31,20 @@ public final class Offload {
     }
     CompletableFuture<byte[]> reply =
         cluster.senderFor(request.session()).apply(node, command.toBytes());
-    request.await(
-        () -> {
-          try {
-            var unused = reply.get();
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            reply.complete(Bytes.of("-" + INTERRUPTED + "\r\n"));
-          } catch (ExecutionException e) {
-            throw new IllegalStateException(e);
-          }
-        },
-        (again, out) -> out.raw(reply.join()));
+    request
+        .suspension()
+        .await(
+            () -> {
+              try {
+                var unused = reply.get();
+              } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                reply.complete(Bytes.of("-" + INTERRUPTED + "\r\n"));
+              } catch (ExecutionException e) {
+                throw new IllegalStateException(e);
+              }
+            },
+            (again, out) -> out.raw(reply.join()));
   }
 
   /** Runs a long task, without blocking other clients if the client can wait. */
@@ -53,8 +55,11 @@ public final class Offload {
       return;
     }
     CompletableFuture<T> result = new CompletableFuture<>();
-    request.await(
-        () -> result.complete(task.get()), (then, reply) -> replies.accept(result.join(), reply));
+    request
+        .suspension()
+        .await(
+            () -> result.complete(task.get()),
+            (then, reply) -> replies.accept(result.join(), reply));
   }
 
   /** As {@link #run}, for a task that returns an error reply, or null for OK. */

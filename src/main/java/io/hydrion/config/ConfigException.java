@@ -39,8 +39,7 @@ public final class ConfigException extends RuntimeException {
   public String report(String product) {
     StringBuilder out = new StringBuilder();
     out.append("\n*** FATAL CONFIG FILE ERROR (").append(product).append(") ***\n");
-    Origin at = origin;
-    if (at != null) {
+    if (origin instanceof Origin at) {
       out.append("Reading the ").append(at.source());
       if (at.line() > 0) {
         out.append(", at line ").append(at.line());

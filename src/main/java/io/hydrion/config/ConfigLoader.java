@@ -252,8 +252,7 @@ final class ConfigLoader {
   /** Makes the checks that concern several statements, and builds the configuration. */
   Config finish(@Nullable Path file, boolean ephemeralPort, boolean ephemeralHttpPort) {
     applyClusterFile();
-    String conflict = KeyFiles.conflict(values, values);
-    if (conflict != null) {
+    if (KeyFiles.conflict(values, values) instanceof String conflict) {
       throw new ConfigException(conflict);
     }
     checkLogFile();
@@ -292,8 +291,7 @@ final class ConfigLoader {
   }
 
   private static void requireHonoured(Directive<?> directive, Object value, Origin origin) {
-    String refusal = directive.refusal(value);
-    if (refusal != null) {
+    if (directive.refusal(value) instanceof String refusal) {
       throw new ConfigException(refusal, origin, directive.name());
     }
   }

@@ -284,7 +284,6 @@ public final class Directive<T> {
 
     private static Map<String, Directive<?>> build() {
       Map<String, Directive<?>> byName = new HashMap<>();
-
       for (Directive<?> row : ALL) {
         put(byName, row.name, row);
         if (row.alias != null) {

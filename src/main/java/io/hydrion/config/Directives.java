@@ -611,10 +611,10 @@ public final class Directives {
           .alias("cluster-slave-validity-factor");
   public static final Directive<Boolean> CLUSTER_UNCLEAN_FAILOVER =
       bool("cluster-unclean-failover", "no").hiddenName();
-  public static final Directive<Integer> CLUSTER_SET_ASIDE_SECONDS =
-      integer("cluster-set-aside-seconds", 0, INT_MAX, 604_800).hiddenName();
-  public static final Directive<Long> CLUSTER_SET_ASIDE_SIZE =
-      bytes("cluster-set-aside-size", 0, LONG_MAX, 1024 * MIB).hiddenName();
+  public static final Directive<Integer> CLUSTER_QUARANTINE_SECONDS =
+      integer("cluster-quarantine-seconds", 0, INT_MAX, 604_800).hiddenName();
+  public static final Directive<Long> CLUSTER_QUARANTINE_SIZE =
+      bytes("cluster-quarantine-size", 0, LONG_MAX, 1024 * MIB).hiddenName();
   public static final Directive<Integer> CLUSTER_MIGRATION_BARRIER =
       integer("cluster-migration-barrier", 0, INT_MAX, 1).stored();
   public static final Directive<Integer> CLUSTER_PORT =

@@ -316,8 +316,7 @@ abstract class Kind {
     Object parse(List<String> args, Object current) throws BadValue {
       Set<ShutdownOption> options = EnumSet.noneOf(ShutdownOption.class);
       for (String arg : args) {
-        ShutdownOption option = ShutdownOption.named(arg);
-        if (option != null) {
+        if (ShutdownOption.named(arg) instanceof ShutdownOption option) {
           options.add(option);
         } else if (!arg.equalsIgnoreCase(NONE)) {
           throw unknown();
@@ -353,7 +352,6 @@ abstract class Kind {
 
   /** Any string. */
   static final class Text extends Kind {
-
     /** Returns what is wrong with a string, or null. */
     interface Check {
       @Nullable String fault(String text);
@@ -375,8 +373,7 @@ abstract class Kind {
 
     @Override
     Object parse(List<String> args, Object current) throws BadValue {
-      String fault = check.fault(args.getFirst());
-      if (fault != null) {
+      if (check.fault(args.getFirst()) instanceof String fault) {
         throw new BadValue(fault);
       }
       return args.getFirst();

@@ -201,8 +201,7 @@ public final class Settings implements SettingsView {
       if (Glob.matches(pattern, directive.name())) {
         addMatch(directive.name(), directive, now, matches);
       }
-      String alias = directive.alias();
-      if (alias != null && Glob.matches(pattern, alias)) {
+      if (directive.alias() instanceof String alias && Glob.matches(pattern, alias)) {
         addMatch(alias, directive, now, matches);
       }
     }
@@ -292,8 +291,7 @@ public final class Settings implements SettingsView {
       }
     }
     if (fileDirective != null) {
-      String conflict = KeyFiles.conflict(after, config.values);
-      if (conflict != null) {
+      if (KeyFiles.conflict(after, config.values) instanceof String conflict) {
         return failed(fileDirective, conflict);
       }
     }
@@ -317,8 +315,7 @@ public final class Settings implements SettingsView {
     List<ApplyHook> done = new ArrayList<>();
     for (Map.Entry<ApplyHook, String> entry : toRun.entrySet()) {
       done.add(entry.getKey());
-      String refusal = run(entry.getKey());
-      if (refusal != null) {
+      if (run(entry.getKey()) instanceof String refusal) {
         publish(before);
         done.forEach(this::run);
         return failed(entry.getValue(), refusal);

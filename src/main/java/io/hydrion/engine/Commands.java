@@ -129,8 +129,7 @@ public final class Commands {
                     engine::cluster,
                     engine::migrations)
                 .table(),
-            new ClientCommands(engine.context, engine.clients, engine.pause, engine.executor)
-                .table(),
+            new ClientCommands(engine.context, engine.clients, engine.executor).table(),
             new PersistenceCommands(engine.persistence, engine.purge).table(),
             new ReplicationCommands(
                     engine.context,

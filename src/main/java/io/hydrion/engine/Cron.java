@@ -69,8 +69,7 @@ final class Cron implements Scheduler, AutoCloseable {
   @Override
   public void close() {
     executor.shutdownNow();
-    Thread running = thread;
-    if (running != null && running != Thread.currentThread()) {
+    if (thread instanceof Thread running && running != Thread.currentThread()) {
       try {
         running.join(CLOSE_MILLIS_MAX);
       } catch (InterruptedException e) {

@@ -12,7 +12,7 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.lifecycle.Persistence;
-import io.hydrion.persistence.lifecycle.SetAsideFiles;
+import io.hydrion.persistence.lifecycle.Quarantine;
 import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
@@ -87,7 +87,6 @@ final class DataEncryption {
     }
     Path keyFile = settings.resolve(settings.get(ENCRYPTION_KEY_FILE));
     EncryptedDisk encrypted = new EncryptedDisk(disk, keys);
-
     for (Path file : files()) {
       if (Files.exists(file) && Files.isSameFile(file, keyFile)) {
         throw ENCRYPTION_KEY_FILE.error("The key file cannot be among the data files");
@@ -162,7 +161,7 @@ final class DataEncryption {
       }
     } catch (IOException e) {
       throw new IOException(
-          "Cannot migrate %s: %s. A migration needs room for a copy of the file, and can be repeated."
+          "Cannot migrate %s: %s. A migration needs space for a copy of the file, and can be repeated."
               .formatted(file, OsErrors.text(e)),
           e);
     }
@@ -194,7 +193,7 @@ final class DataEncryption {
       files.add(settings.resolve(name));
     }
     List<String> directories = new ArrayList<>(PersistenceBackends.directoryNames(settings));
-    directories.add(SetAsideFiles.DIRECTORY);
+    directories.add(Quarantine.DIRECTORY);
     Modules.ALL.forEach(module -> directories.addAll(module.directories(settings)));
     if (settings.get(CLUSTER_ENABLED)) {
       directories.add(ClusterMember.DIRECTORY);

@@ -33,11 +33,11 @@ import io.hydrion.config.Settings;
 import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.DirectAccess;
@@ -57,7 +57,8 @@ import io.hydrion.execution.session.BlockedClients;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Sessions;
-import io.hydrion.execution.session.Watches;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tier.TierDirectory;
 import io.hydrion.execution.tier.Tiering;
 import io.hydrion.execution.tracking.Tracking;
@@ -70,8 +71,8 @@ import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.DatasetPurge;
 import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.persistence.lifecycle.Quarantine;
 import io.hydrion.persistence.lifecycle.RdbSaver;
-import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
@@ -85,7 +86,6 @@ import io.hydrion.security.limits.Logins;
 import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
-import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.policy.RedisPolicy;
 import io.hydrion.store.type.ValueTypes;
@@ -128,8 +128,8 @@ public final class Engine implements AutoCloseable {
   final ClientLifecycle clients;
   final InfoSources sources;
   final MetricHistory history;
-  final Cron cron = new Cron("hydrion-cron");
 
+  private final Cron cron = new Cron("hydrion-cron");
   private final Cron memoryThread = new Cron("hydrion-memory");
   private final Eviction eviction;
   private final Reclaimer reclaimer;
@@ -175,53 +175,36 @@ public final class Engine implements AutoCloseable {
     tls.onRefusal(
         (address, reason) ->
             audit.denied(new Actor(0, address, Addresses.ip(address), null, null), reason, null));
-    Sessions sessions = context.sessions();
     String runId = randomId();
     admission =
         new AdmissionControl(
-            settings, context.users(), sessions, context.audit(), context.clientMemory().logins());
-
-    pause = new Pause(clock, cron, context.flags());
+            settings,
+            context.users(),
+            context.sessions(),
+            context.audit(),
+            context.clientMemory().logins());
+    pause = context.pause();
     executor =
         new CommandExecutor(
-            context,
-            pause,
-            cron,
-            (command, handler) -> AuditedCommands.wrap(context.audit(), command, handler));
-    eviction = new Eviction(context, executor, cron);
+            context, (command, handler) -> AuditedCommands.wrap(context.audit(), command, handler));
+    eviction = new Eviction(context, executor);
     reclaimer = new Reclaimer(context, eviction, memoryThread);
     transactions = new Transactions(context, executor);
     expiry = new ActiveExpiry(context, executor);
     tierDirectory = new TierDirectory(settings, disk, context.keyspace());
     tiering = new Tiering(context, executor, eviction, expiry, tierDirectory);
-    scripts = new Scripts(context, executor, eviction, cron);
-    persistence = persistence(disk, runId);
+    scripts = new Scripts(context, executor, eviction);
+    persistence = persistence(runId);
     replication =
         new Replication(
             context,
             executor,
             transactions,
-            persistence.loading(),
-            persistence.durability(),
-            persistence.rdbSaver(),
-            persistence.snapshots(),
-            persistence.setAside(),
-            sessions,
-            cron,
-            pause,
+            persistence,
             () -> Tls.encryptsPeers(settings) ? tls.network() : network,
-            disk,
             this::randomId);
-    shutdown =
-        new Shutdown(
-            settings,
-            persistence.loading(),
-            persistence.rdbSaver(),
-            persistence.durability().aofRewriter(),
-            pause,
-            replication.replicas(),
-            scripts);
-    modules = new LoadedModules(withModules, this, disk);
+    shutdown = new Shutdown(context, persistence, replication.replicas(), scripts);
+    modules = new LoadedModules(withModules, this);
     purge =
         new DiskPurge(
             () ->
@@ -235,12 +218,7 @@ public final class Engine implements AutoCloseable {
                 settings, disk, persistence, List.of(Replication.BACKLOG_FILE), tiering::purge));
     clients =
         new ClientLifecycle(
-            context,
-            executor,
-            transactions,
-            pause,
-            modules::resetClient,
-            replication.replicas()::forget);
+            context, executor, transactions, modules::resetClient, replication.replicas()::forget);
     sources =
         new InfoSources(
             context,
@@ -259,8 +237,7 @@ public final class Engine implements AutoCloseable {
             this::cluster);
     history = new MetricHistory(sources);
     Dispatcher dispatcher =
-        new Dispatcher(
-            context, executor, transactions, pause, eviction, reclaimer, tiering, sessions, cron);
+        new Dispatcher(context, executor, transactions, eviction, reclaimer, tiering);
     backend =
         new Backend(
             context,
@@ -301,7 +278,7 @@ public final class Engine implements AutoCloseable {
     MemoryBudget budget = new MemoryBudget(slabs, clock);
     budget.setLimits(settings.get(MAXMEMORY), settings.get(WORK_MEMORY));
     ServerFlags flags = new ServerFlags(settings);
-    KeyListeners keyListeners = new KeyListeners(flags::setHasKeyListeners);
+    KeyListeners keyListeners = new KeyListeners();
     SharedRandom shared = new SharedRandom(random);
     CommandTable table = new CommandTable();
     Sessions sessions = new Sessions();
@@ -312,16 +289,19 @@ public final class Engine implements AutoCloseable {
     return new ServerContext(
         settings,
         clock,
+        cron,
+        disk,
         shared,
         keyspace,
         budget,
         table,
         flags,
+        new Pause(clock, cron, flags),
         users,
         sessions,
         keyListeners,
         new Watches(keyspace, keyListeners),
-        new Tracking(settings, budget, cron),
+        new Tracking(settings, budget, cron, keyListeners),
         new BlockedClients(keyspace),
         new PubSub(),
         new ClientMemory(settings, sessions, budget, clock),
@@ -335,17 +315,17 @@ public final class Engine implements AutoCloseable {
         () -> reclaimer);
   }
 
-  private Persistence persistence(Disk disk, String runId) {
+  private Persistence persistence(String runId) {
     DatasetLoader loading = new DatasetLoader(context, scripts.functions());
     SnapshotService snapshots =
-        new SnapshotService(context, disk, loading, context.budget()::used, runId);
-    RdbSaver rdbSaver = new RdbSaver(context, snapshots, loading, pause, cron, disk, runId);
+        new SnapshotService(context, loading, context.budget()::used, runId);
+    RdbSaver rdbSaver = new RdbSaver(context, snapshots, loading, runId);
     return new Persistence(
         loading,
         snapshots,
         rdbSaver,
-        new AppendLogService(context, executor, snapshots, rdbSaver, loading, cron, disk),
-        new SetAsideFiles(context, snapshots, disk));
+        new AppendLogService(context, executor, snapshots, rdbSaver, loading),
+        new Quarantine(context, snapshots));
   }
 
   /** Starts the background tasks, and tracks changes to the settings. */
@@ -353,7 +333,6 @@ public final class Engine implements AutoCloseable {
     Settings settings = context.settings();
     context.users().start();
     DeclaredStores.rewriteWithChanges(context);
-
     context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));
     context.flags().listenToSettings();
@@ -384,7 +363,7 @@ public final class Engine implements AutoCloseable {
     expiry.start(cron);
     tiering.start(memoryThread);
     context.keyspace().stores().force(settings.get(TIER_EVERY_VALUE));
-    cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
+    cron.every(InstantaneousMetrics.PERIOD_MILLIS, this::sample);
     cron.every(MetricHistory.PERIOD_MILLIS, history::sample);
     startBudget();
     persistence.rdbSaver().start();
@@ -454,7 +433,6 @@ public final class Engine implements AutoCloseable {
             executor,
             eviction,
             reclaimer,
-            pause,
             persistence.durability()::await,
             replication.ackTracker()::await);
     memoryThread.every(Worker.FORGET_MILLIS, access::forgetValues);
@@ -506,17 +484,7 @@ public final class Engine implements AutoCloseable {
   void joinCluster(
       String id, MetadataQuorum quorum, Announcement announcement, ForwardingTransport transport) {
     Cluster joined =
-        new Cluster(
-            id,
-            quorum,
-            announcement,
-            context,
-            executor,
-            context.sessions(),
-            replication,
-            cron,
-            pause,
-            transport);
+        new Cluster(id, quorum, announcement, context, executor, replication, transport);
     cluster = joined;
     migrations =
         new SlotMigrations(
@@ -551,7 +519,7 @@ public final class Engine implements AutoCloseable {
 
   /** Starts serving clients, once the dataset has been loaded. */
   public void beginService() {
-    context.keyspace().stores().adoptReopened();
+    persistence.loading().adoptReopened();
     replication.restore();
     if (declaresStores()) {
       DeclaredStores.apply(context);
@@ -564,12 +532,10 @@ public final class Engine implements AutoCloseable {
                 CompletableFuture.runAsync(expiry::removeFields, task -> cron.after(0, task))
                     .join());
     replication.start();
-    Cluster joined = cluster;
-    if (joined != null) {
+    if (cluster instanceof Cluster joined) {
       joined.join();
     }
-    SlotMigrations mover = migrations;
-    if (mover != null) {
+    if (migrations instanceof SlotMigrations mover) {
       mover.start();
     }
   }

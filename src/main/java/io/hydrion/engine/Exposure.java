@@ -115,8 +115,7 @@ public final class Exposure {
     if (settings.get(CLUSTER_ENABLED)) {
       addPort("cluster bus", Announcement.busPort(settings), bind);
     }
-    String socket = settings.getOrNull(UNIXSOCKET);
-    if (socket != null) {
+    if (settings.getOrNull(UNIXSOCKET) instanceof String socket) {
       listeners.add("RESP: Unix socket " + settings.resolve(socket));
       risk(
           (settings.get(UNIXSOCKETPERM) & 2) != 0,
@@ -173,8 +172,7 @@ public final class Exposure {
     risk(
         isReachable && !plain.isEmpty(),
         "passwords and data cross the network unencrypted: " + String.join(", ", plain));
-    String password = settings.getOrNull(REQUIREPASS);
-    if (password != null) {
+    if (settings.getOrNull(REQUIREPASS) instanceof String password) {
       byte[] bytes = Bytes.of(ConfigText.toByteString(password));
       risk(
           users.isDefaultOpen() || users.login("default", bytes) == null,

@@ -15,7 +15,6 @@ import io.hydrion.server.http.routes.StoreRoutes;
 import io.hydrion.server.http.routes.TransactionRoutes;
 import io.vertx.ext.web.Router;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -59,8 +58,11 @@ final class HttpRoutes {
             new ClusterRoutes(gateway, engine::cluster),
             new ConsoleRoutes(),
             new StatusRoutes(gateway));
-    List<Routes> all = new ArrayList<>(core);
-    engine.modules.routes.forEach(routes -> all.add(routes.apply(gateway)));
+    // The core's paths have wildcards, so they come last.
+    List<Routes> all =
+        Stream.concat(
+                engine.modules.routes.stream().map(routes -> routes.apply(gateway)), core.stream())
+            .toList();
     all.forEach(routes -> routes.mount(router));
     Stream.concat(NO_COMMANDS.stream(), all.stream().flatMap(routes -> routes.reserved().stream()))
         .forEach(path -> router.route(path).handler(context -> context.fail(405)));

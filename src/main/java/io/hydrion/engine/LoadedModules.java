@@ -6,7 +6,6 @@ import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.command.key.Migration;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
@@ -19,8 +18,6 @@ import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
-import io.hydrion.util.Scheduler;
-import io.hydrion.util.io.Disk;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -43,11 +40,9 @@ final class LoadedModules implements ModuleContext {
   private final List<Consumer<Session>> clientResets = new ArrayList<>();
   private final List<Runnable> closers = new ArrayList<>();
   private final Engine engine;
-  private final Disk disk;
 
-  LoadedModules(List<ServerModule> modules, Engine engine, Disk disk) {
+  LoadedModules(List<ServerModule> modules, Engine engine) {
     this.engine = engine;
-    this.disk = disk;
     for (ServerModule module : modules) {
       int first = commands.size();
       module.load(this);
@@ -79,23 +74,8 @@ final class LoadedModules implements ModuleContext {
   }
 
   @Override
-  public Disk disk() {
-    return disk;
-  }
-
-  @Override
-  public Scheduler timers() {
-    return engine.cron;
-  }
-
-  @Override
   public Replication replication() {
     return engine.replication;
-  }
-
-  @Override
-  public Pause pause() {
-    return engine.pause;
   }
 
   @Override

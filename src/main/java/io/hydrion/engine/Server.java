@@ -52,10 +52,10 @@ public final class Server implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Server.class);
 
   /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
-  private static final long HTTP_DELAY_MS = 1000;
+  private static final long HTTP_DELAY_MILLIS = 1000;
 
   /** A node needs its processor for joining the cluster first. */
-  private static final long NODE_WARM_UP_DELAY_MS = 60_000;
+  private static final long NODE_WARM_UP_DELAY_MILLIS = 60_000;
 
   /** How long a server that stops tries to give its slots away. */
   private static final long LEAVE_MILLIS_MAX = 600_000;
@@ -201,7 +201,7 @@ public final class Server implements AutoCloseable {
       Server hydrion = new Server(engine, server, isProcess);
       boolean keepsFiles = isProcess || settings.isExplicit(DIR);
       if (keepsFiles && (quorum != null || settings.get(CLUSTER_ENABLED))) {
-        engine.persistence.setAside().start(engine.backend().timers());
+        engine.persistence.quarantine().start(engine.backend().timers());
       }
       if (quorum != null) {
         engine.joinCluster(
@@ -236,7 +236,7 @@ public final class Server implements AutoCloseable {
     engine.persistence.loading().onBegin(announcement);
     if (isProcess) {
       engine.replication.onRole(ServerLog::setReplica);
-      var unused = engine.backend().timers().after(HTTP_DELAY_MS, this::startGatewayEarly);
+      var unused = engine.backend().timers().after(HTTP_DELAY_MILLIS, this::startGatewayEarly);
     }
     try {
       if (isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY)) {
@@ -268,7 +268,7 @@ public final class Server implements AutoCloseable {
             engine
                 .backend()
                 .timers()
-                .after(NODE_WARM_UP_DELAY_MS, engine.persistence.snapshots()::warmUp);
+                .after(NODE_WARM_UP_DELAY_MILLIS, engine.persistence.snapshots()::warmUp);
       }
     }
     return true;
@@ -421,8 +421,7 @@ public final class Server implements AutoCloseable {
   public boolean requestStop(Set<ShutdownOption> options) {
     SlotMigrations moves = engine.migrations();
     if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
-      String error = moves.leaveWithin(LEAVE_MILLIS_MAX);
-      if (error != null) {
+      if (moves.leaveWithin(LEAVE_MILLIS_MAX) instanceof String error) {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }
     }
@@ -455,7 +454,6 @@ public final class Server implements AutoCloseable {
     }
     closed = true;
     stopRequested.countDown();
-
     synchronized (gatewayLock) {
       isGatewayDone = true;
       if (gateway != null) {

@@ -62,14 +62,14 @@ public final class BackgroundWork {
   }
 
   /** Starts the work that a command needs; its locks are held. */
-  void begin(Request request, Request.Work work) {
+  void begin(Request request, Suspension.Work work) {
     Session session = request.session();
-    QueuedCommand retained = request.retained();
+    QueuedCommand retained = request.suspension().retained();
     QueuedCommand command;
     try {
       command = retained != null ? retained : request.queue();
     } catch (NoMemoryException e) {
-      LOG.warn("Closing client {}: no room for its waiting command", session.address());
+      LOG.warn("Closing client {}: no memory for its waiting command", session.address());
       work.last().run();
       session.closeAfterReply(); // not an error: a part of the work may have begun
       return;
@@ -84,7 +84,7 @@ public final class BackgroundWork {
             context.clock().nanos(),
             context.budget().work().reservation(Part.WAITING));
     // The handler has reserved for its work, and that need lasts as long as the work does.
-    job.memory.add(Math.max(command.memory(), request.takeHandedOver()));
+    job.memory.add(Math.max(command.memory(), request.memory().takeHandedOver()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);
@@ -95,10 +95,10 @@ public final class BackgroundWork {
     }
   }
 
-  private void run(Job job, Request.Work first) {
+  private void run(Job job, Suspension.Work first) {
     LogTags.swap(job.session); // the thread ends with the job
     try {
-      for (Request.Work work = first; work != null; ) {
+      for (Suspension.Work work = first; work != null; ) {
         work = runOnce(job, work);
       }
       if (!job.isRetained) { // else a task that was given up may still read it
@@ -117,7 +117,7 @@ public final class BackgroundWork {
   }
 
   /** Does one piece of work and finishes the command; returns the work still to do, or null. */
-  private Request.@Nullable Work runOnce(Job job, Request.Work work) {
+  private Suspension.@Nullable Work runOnce(Job job, Suspension.Work work) {
     CommandHandler then = work.then();
     try {
       work.task().run();
@@ -136,11 +136,11 @@ public final class BackgroundWork {
     }
   }
 
-  private Request.@Nullable Work finish(
+  private Suspension.@Nullable Work finish(
       Worker worker, Job job, CommandHandler then, boolean writes) {
     Request request = worker.request();
     OwnedBytes reply;
-    Request.Work more;
+    Suspension.Work more;
     worker.begin(job.beganNanos);
     try {
       worker.out().setResp3(job.session.isResp3());
@@ -148,7 +148,7 @@ public final class BackgroundWork {
       request.setRetry();
       request.setRedacted(job.redacted);
       reply = executor.finish(worker, request, job.shards, then, writes);
-      more = request.work();
+      more = request.suspension().work();
     } finally {
       worker.end();
     }
@@ -165,8 +165,7 @@ public final class BackgroundWork {
 
   /** Interrupts the work that a client waits for, which makes the pending I/O fail. */
   public void interrupt(Session session) {
-    Thread thread = session.backgroundThread();
-    if (thread != null) {
+    if (session.backgroundThread() instanceof Thread thread) {
       thread.interrupt();
     }
   }

@@ -58,16 +58,16 @@ public final class Blocking {
   private @Nullable Future<?> nextCheck;
   private long nextCheckMillis;
 
-  Blocking(ServerContext context, CommandExecutor executor, Scheduler timers) {
+  Blocking(ServerContext context, CommandExecutor executor) {
+    timers = context.timers();
     this.context = context;
     this.executor = executor;
-    this.timers = timers;
     keyspace = context.keyspace();
     waiters = context.waiters();
   }
 
   /** Blocks the client of a command, whose locks are held. */
-  void begin(Request request, Request.Wait wait) {
+  void begin(Request request, Suspension.Wait wait) {
     long timeoutMillis = wait.timeoutMillis();
     long deadline = timeoutMillis == 0 ? Long.MAX_VALUE : request.now() + timeoutMillis;
     if (deadline < 0) {
@@ -182,8 +182,7 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
-    BlockedClient waiter = session.waiter();
-    if (waiter != null && end(waiter, out -> out.error(error))) {
+    if (session.waiter() instanceof BlockedClient waiter && end(waiter, out -> out.error(error))) {
       countFailure(waiter);
     }
   }
@@ -197,8 +196,7 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, as if it had timed out. */
   public void timeOut(Session session) {
-    BlockedClient waiter = session.waiter();
-    if (waiter != null) {
+    if (session.waiter() instanceof BlockedClient waiter) {
       boolean unused = end(waiter, waiter.timeoutReply);
     }
   }
@@ -274,7 +272,6 @@ public final class Blocking {
 
   /** Runs the commands that wait for a key, oldest first, until the key is used up. */
   void serve(Worker worker, DatabaseKey key) {
-
     byte[] bytes = key.key().bytes();
     Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
     Shard shard = keyspace.shardOfSlot(entry.slot());
@@ -288,11 +285,9 @@ public final class Blocking {
       shard.unlock();
     }
     for (BlockedClient waiter : waiting) {
-      OwnedBytes reply = executor.serve(worker, waiter);
-      if (reply != null) {
+      if (executor.serve(worker, waiter) instanceof OwnedBytes reply) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
-
       } else if (there && !existsNow(shard, key, entry)) {
         return;
       }

@@ -38,13 +38,13 @@ public final class ClientInfo {
     long pending = session.output().pendingBytes();
     boolean resizing = sessions.isReplyBufferResizing();
     long peak =
-        session.buffers().replyPeak(request.now(), resizing ? sessions.replyPeakResetMs() : -1);
+        session.buffers().replyPeak(request.now(), resizing ? sessions.replyPeakResetMillis() : -1);
     long queued = session.queuedBytes() + session.namesBytes();
     long memory = IDLE_BYTES + session.buffers().queryCapacity + arguments + queued + pending;
     StringBuilder to = new StringBuilder();
     to.append("id=").append(session.id());
     to.append(" addr=").append(session.address());
-    to.append(" laddr=").append(session.localAddress());
+    to.append(" laddr=").append(session.addresses().local());
     to.append(" fd=").append(session.output().descriptor());
     // As in Redis, a label is checked and shown only up to its first zero byte.
     to.append(" name=").append(Printable.upToZero(session.labels().name()));
@@ -101,7 +101,7 @@ public final class ClientInfo {
   /** A letter for each state that the client is in, or N. */
   public static String flags(Session session) {
     StringBuilder flags = new StringBuilder();
-    if (session.isMonitor()) {
+    if (session.modes().isMonitor) {
       flags.append('O');
     }
     switch (session.peer()) {
@@ -135,16 +135,16 @@ public final class ClientInfo {
     if (session.isClosing()) {
       flags.append('c');
     }
-    if (session.isUnixSocket()) {
+    if (session.addresses().isUnix()) {
       flags.append('U');
     }
-    if (session.isNoEvict()) {
+    if (session.modes().isNoEvict) {
       flags.append('e');
     }
-    if (session.isNoTouch()) {
+    if (session.modes().isNoTouch) {
       flags.append('T');
     }
-    if (session.isImportSource()) {
+    if (session.modes().isImportSource) {
       flags.append('I');
     }
     return flags.isEmpty() ? "N" : flags.toString();

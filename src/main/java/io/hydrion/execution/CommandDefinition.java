@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class CommandDefinition {
   /** Stands in where there is no command: expiry and eviction change keys on their own. */
   public static final CommandSpec NONE =
-      row("(none)", -1, "server", "1.0.0", 0, "")
+      row("(none)", -1, "server", "1.0.0", 0)
           .summary("Represents changes that the server makes by itself.")
           .container()
           .command();
@@ -39,19 +39,28 @@ public final class CommandDefinition {
   }
 
   /** Begins a row. */
+  public static Builder row(String name, int arity, String group, String since, int flags) {
+    return new Builder(null, name, arity, group, since, flags);
+  }
+
+  /** Begins a row whose {@linkplain Builder#syntax syntax} fits on the line. */
   public static Builder row(
       String name, int arity, String group, String since, int flags, String syntax) {
-    return new Builder(null, name, arity, group, since, flags, syntax);
+    return row(name, arity, group, since, flags).syntax(syntax);
   }
 
   /** Begins the row of a subcommand. */
+  public Builder sub(String name, int arity, String since, int flags) {
+    return new Builder(this, name, arity, command.group(), since, flags);
+  }
+
   public Builder sub(String name, int arity, String since, int flags, String syntax) {
-    return new Builder(this, name, arity, command.group(), since, flags, syntax);
+    return sub(name, arity, since, flags).syntax(syntax);
   }
 
   /** Begins the row of the subcommand HELP. */
   public Builder help(String since) {
-    return sub("HELP", 2, since, CommandFlags.LOADING | CommandFlags.STALE, "")
+    return sub("HELP", 2, since, CommandFlags.LOADING | CommandFlags.STALE)
         .complexity("O(1)")
         .summary("Lists the subcommands.");
   }
@@ -66,9 +75,8 @@ public final class CommandDefinition {
         int arity,
         String group,
         String since,
-        int flags,
-        String syntax) {
-      super(container == null ? null : container.command, name, arity, group, since, flags, syntax);
+        int flags) {
+      super(container == null ? null : container.command, name, arity, group, since, flags);
       this.container = container;
     }
 

@@ -1,18 +1,17 @@
 package io.hydrion.execution;
 
-import io.hydrion.execution.metrics.Telemetry;
+import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.BlockedClient;
 import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
-import io.hydrion.execution.tracking.Tracking;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.execution.worker.HeldLocks;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.Replies;
-import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
@@ -21,7 +20,6 @@ import io.hydrion.security.audit.LogTags;
 import io.hydrion.store.Stores;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Scheduler;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -38,9 +36,9 @@ public final class CommandExecutor {
    *
    *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided).
    *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
-   *   3. Run the handler; time and count it. Record its keys for client-side caching.
+   *   3. Run the handler; time and count it.
    *   4. Append its effects to the journal, which thus has them in the order of the changes.
-   *   5. Unlock.
+   *   5. Tell the KeyListeners what has changed, record what the client may cache, and unlock.
    *   6. Publish events, and serve clients blocked on keys that have become ready.
    *   7. Reply, but not before the append log has the effects: Effects.takePosition returns the
    *      log position that the reply has to wait for, and its sender waits. So it does for
@@ -50,12 +48,12 @@ public final class CommandExecutor {
    *
    *   run       a client's command. A single shard's lock is kept for the next command.
    *   runNested a command nested in another (EXEC, scripts): under its locks, in its record;
-   *             further locks are taken as needed. The outer command does steps 5 to 7.
+   *             further locks are taken as needed. The outer command unlocks, and does the rest.
    *   serve     the command of a blocked client, run again because a key has become ready.
    *   finish    a command whose client has waited for background work.
    *   offload   a command that may take long, on a thread of its own.
    *   runBatch  commands of this server's primary: step 3 on several threads, the others once.
-   *   replay    a command of an append log: steps 1 and 3 only.
+   *   replay    a command of an append log: steps 1, 3 and 5 only.
    *   begin     changes without a command: expiry, eviction, calls of the embedding application.
    */
   private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
@@ -77,11 +75,10 @@ public final class CommandExecutor {
 
   private final ServerContext context;
   private final ServerFlags serverFlags;
-  private final Telemetry telemetry;
+  private final HandlerRunner runner;
   private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
   private final Stores stores;
-  private final Tracking tracking;
   private final CommandHandler[] handlers;
   private final BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator;
   private final Blocking blocking;
@@ -96,22 +93,18 @@ public final class CommandExecutor {
    * @param decorator wraps each handler of a command, also those that follow background work
    */
   public CommandExecutor(
-      ServerContext context,
-      Pause pause,
-      Scheduler timers,
-      BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator) {
+      ServerContext context, BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator) {
+    pause = context.pause();
     this.decorator = decorator;
-    this.pause = pause;
     slabs = context.keyspace().slabs();
     stores = context.keyspace().stores();
     localExpiries = new LocalExpiries(context.keyspace());
     this.context = context;
     serverFlags = context.flags();
-    tracking = context.tracking();
-    telemetry = context.telemetry();
+    runner = new HandlerRunner(context, this);
     notifications = new KeyspaceNotifier(serverFlags, context.pubSub());
     handlers = new CommandHandler[CommandTable.CAPACITY];
-    blocking = new Blocking(context, this, timers);
+    blocking = new Blocking(context, this);
     workers = new WorkerPool(context);
     background = new BackgroundWork(context, this, workers);
     longCommands = new LongCommands(context, this, workers);
@@ -153,6 +146,10 @@ public final class CommandExecutor {
   public void close() {
     background.close();
     longCommands.close();
+  }
+
+  @Nullable CommandInterceptor interceptor() {
+    return interceptor;
   }
 
   /** Sets a check for every command under its locks; null: none. */
@@ -220,7 +217,7 @@ public final class CommandExecutor {
       locks.release();
       return Outcome.NEEDS_DISK;
     }
-    invoke(worker, request, handlers[command.id()], worker.out());
+    runner.invoke(worker, request, handlers[command.id()], worker.out());
     if (!worker.changes().isEmpty()) {
       locks.release();
       settle(worker);
@@ -239,7 +236,7 @@ public final class CommandExecutor {
         }
         worker.setLongTurn(turn);
       } else {
-        refuse(request, refusal, worker.out());
+        runner.refuse(request, refusal, worker.out());
       }
       return Outcome.DONE;
     }
@@ -252,7 +249,7 @@ public final class CommandExecutor {
       } else if (stores.isUsed() && worker.storeRules().needsDisk(request)) {
         return Outcome.NEEDS_DISK;
       }
-      invoke(worker, request, handlers[request.command().id()], worker.out());
+      runner.invoke(worker, request, handlers[request.command().id()], worker.out());
     } finally {
       locks.release();
     }
@@ -300,7 +297,7 @@ public final class CommandExecutor {
 
   private void invoke(Worker worker, Request request, RespWriter out) {
     worker.timer().calling(request.command());
-    invoke(worker, request, handlers[request.command().id()], out);
+    runner.invoke(worker, request, handlers[request.command().id()], out);
   }
 
   /** Publishes what has changed, and serves blocked clients. No lock is held. */
@@ -349,7 +346,7 @@ public final class CommandExecutor {
       } else {
         out.error(refusal);
       }
-      if (request.waits() || !waiter.done.compareAndSet(false, true)) {
+      if (request.suspension().waits() || !waiter.done.compareAndSet(false, true)) {
         return null;
       }
       context.waiters().remove(waiter);
@@ -382,8 +379,8 @@ public final class CommandExecutor {
               : decorator.apply(request.command(), then);
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
-      invoke(worker, request, handler, out);
-      return request.waits() ? null : takeReply(request, out);
+      runner.invoke(worker, request, handler, out);
+      return request.suspension().waits() ? null : takeReply(request, out);
     } finally {
       worker.locks().release();
     }
@@ -409,7 +406,7 @@ public final class CommandExecutor {
   private static OwnedBytes takeReply(Request request, RespWriter out) {
     OwnedBytes reply = out.tryDetach();
     if (reply == null) {
-      LOG.warn("Closing client {}: no room for its reply", request.session().address());
+      LOG.warn("Closing client {}: no memory for its reply", request.session().address());
       request.session().output().close(true);
       out.clear();
       reply = OwnedBytes.wrap(Bytes.EMPTY);
@@ -519,240 +516,5 @@ public final class CommandExecutor {
     } finally {
       worker.locks().release();
     }
-  }
-
-  // ---- running a handler
-
-  /** Runs a handler whose locks are held, logs its effects, counts and times it. */
-  private void invoke(Worker worker, Request request, CommandHandler handler, RespWriter out) {
-    CommandSpec command = request.command();
-    long written = out.drained() + out.length();
-    out.forgetErrors();
-    long began = worker.timer().lastNanos();
-    Effects effects = worker.effects();
-    effects.begin();
-    long changes = worker.stats().dirty;
-    boolean hasRun = handle(request, handler, out, effects);
-    if (tracking.isActive() && hasRun) {
-      track(request);
-    }
-    if (effects.hasSource() && !worker.isNested()) {
-      effects.passSource();
-    }
-    if (effects.isKept() && worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
-      effects.changed(request);
-    }
-    if (stores.isUsed()) {
-      worker.storeRules().finish(request);
-    }
-    if (effects.isKept() && !worker.isNested()) {
-      effects.append();
-    }
-    if (stores.isUsed() && !effects.isCollecting()) { // the lanes of a batch only borrow locks
-      worker.storeRules().demote(request);
-    }
-    if (serverFlags.isWritableReplica()
-        && worker.stats().dirty != changes
-        && !request.session().isPrimary()) {
-      localExpiries.track(request);
-    }
-    if (serverFlags.holdsReplies() && !worker.isNested() && hasRun) {
-      hold(worker, request, out, written, worker.stats().dirty != changes);
-    }
-    boolean failed = out.takeErrors();
-    boolean isRetry = request.isRetry();
-    if (!isRetry) {
-      worker.stats().commands++;
-    }
-    if (request.waits()) {
-      worker.timer().waits(command, isRetry);
-      beginWaiting(worker, request);
-      return;
-    }
-    if (failed) {
-      worker.stats().failed[command.id()]++;
-    }
-    long replied = Math.max(0, out.drained() + out.length() - written);
-    long elapsed = worker.timer().called(command, request.byteCount() + replied, began, isRetry);
-    if (elapsed != CommandTimer.IN_RUN) {
-      observe(worker, request, elapsed, replied);
-    }
-  }
-
-  /** Records the keys that the client may cache from the reply. */
-  private void track(Request request) {
-    if (!request.waits() || request.work() != null) {
-      tracking.ran(request.client(), request.command(), request);
-    } else if (!request.isRetry()) {
-      tracking.blocks(request.client(), request.command(), request);
-    }
-  }
-
-  /** Makes the reply to a command wait for replicas, if it has to. */
-  private void hold(
-      Worker worker, Request request, RespWriter out, long written, boolean isChange) {
-    if (out.drained() + out.length() > written
-        && (isChange || worker.locks().held() != 0) // it has read a key
-        && serverFlags.holds(request.session(), isChange)) {
-      long offset = context.journal().changedOffset();
-      worker.holdReply(out, written, offset, isChange, serverFlags.needsAll(request.session()));
-    }
-  }
-
-  private void observe(Worker worker, Request request, long elapsedNs, long replyBytes) {
-    CommandSpec command = request.command();
-    if (!command.isBrief()) {
-      worker.readClock();
-    }
-    telemetry.ran(command, request, request.session(), worker.nowMillis(), elapsedNs);
-    long requestBytes = worker.isNested() ? 0 : request.respLength();
-    telemetry.carried(
-        command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
-    // What a script calls is part of the script's cost.
-    if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
-      telemetry.hotKeys().ran(command, request, elapsedNs, request.respLength() + replyBytes);
-    }
-    if (!request.isRetry()) {
-      telemetry.feedMonitors(worker, command, request, request.session(), request.db().index());
-    }
-  }
-
-  /** Blocks the client of a command that has not replied; its locks are held. */
-  private void beginWaiting(Worker worker, Request request) {
-    request.takeAttempts().forEach(blocking::tryAgainAt);
-    if (request.isRetry()) {
-      return; // it is already waiting
-    }
-    telemetry.feedMonitors(
-        worker, request.command(), request, request.session(), request.db().index());
-    Request.Wait wait = request.waitForKeys();
-    Request.Work work = request.work();
-    if (wait != null) {
-      blocking.begin(request, wait);
-    } else if (work != null) {
-      background.begin(request, work);
-    }
-  }
-
-  /**
-   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
-   *
-   * @return false when the interceptor has kept it from running, so that its reply tells of no key
-   */
-  private boolean handle(Request request, CommandHandler handler, RespWriter out, Effects effects) {
-    long changes = request.worker().stats().dirty;
-    int length = out.length();
-    long drained = out.beginReply();
-    Session session = request.session();
-    try {
-      CommandInterceptor current = interceptor;
-      String refusal = current == null ? null : current.refuse(request);
-      if (refusal == null) {
-        if (stores.isUsed()) {
-          request.worker().storeRules().begin(request);
-        }
-        request.checkMemory();
-        if (request.command().has(CommandFlags.WRITE)) {
-          write(request, handler, out, effects);
-        } else if (current != null
-            && session.peer() == Session.Peer.NODE
-            && current.mayReplaceReply(request)) {
-          out.withoutSink(() -> handler.handle(request, out));
-        } else {
-          handler.handle(request, out);
-        }
-        assert out.drained() != drained
-            || Replies.areWhole(
-                out.bytes(), length, out.length(), mayReplyOften(request.command()));
-        if (current != null && session.peer() == Session.Peer.NODE && out.drained() == drained) {
-          current.replied(request, out, length);
-        }
-      } else {
-        refuse(request, refusal, out);
-        return false;
-      }
-    } catch (NoMemoryException e) {
-      effects.dropUnfinished();
-
-      if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
-        effects.failedHalfWay();
-      }
-      replaceReply(session, out, length, drained, Errors.of(e));
-    } catch (CommandError e) {
-      replaceReply(session, out, length, drained, e.getMessage());
-    } catch (TierException e) {
-      effects.dropUnfinished();
-      replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
-
-    } catch (ReplyTooLargeException e) {
-      effects.dropUnfinished();
-      out.truncate(out.drained() == drained ? length : 0);
-      boolean hasDoneNothing =
-          out.drained() == drained
-              && (request.command().has(CommandFlags.READONLY)
-                  || (request.command().has(CommandFlags.WRITE)
-                      && request.worker().stats().dirty == changes));
-      if (hasDoneNothing || request.worker().isCalledByScript()) {
-        out.error(NoMemoryException.WORK_ERROR);
-      } else {
-        session.closeAfterReply();
-      }
-    } catch (RuntimeException | AssertionError | StackOverflowError e) {
-      LOG.error("command {} failed", request.command().fullName(), e);
-      effects.dropUnfinished();
-      String text =
-          "ERR internal error in '" + request.command().fullName() + "', see the server's log";
-      replaceReply(session, out, length, drained, text);
-    } finally {
-      request.finish();
-    }
-    return true;
-  }
-
-  /** Runs a write to its end, even without room for its reply: half of one could not be logged. */
-  private void write(Request request, CommandHandler handler, RespWriter out, Effects effects) {
-    if (effects.isKept()) {
-      effects.prepare(request);
-    }
-    boolean hasOverflowed;
-    out.deferOverflow();
-
-    try {
-      handler.handle(request, out);
-    } finally {
-
-      hasOverflowed = out.endDeferral();
-    }
-    if (hasOverflowed) {
-      throw new ReplyTooLargeException();
-    }
-  }
-
-  private void refuse(Request request, String refusal, RespWriter out) {
-    if (!forward(request, refusal)) {
-      if (request.command().has(CommandFlags.LOCKS_QUEUED)) {
-        Transactions.discard(context, request.session());
-      }
-      out.error(refusal);
-    }
-  }
-
-  /**
-   * Whether a command may send several replies: (P|S)SUBSCRIBE and similar do, one per channel,
-   * within EXEC too.
-   */
-  private static boolean mayReplyOften(CommandSpec command) {
-    return command.has(CommandFlags.PUBSUB) || command.has(CommandFlags.LOCKS_QUEUED);
-  }
-
-  /** Replaces what a handler has written by an error, unless part of it has already been sent. */
-  private static void replaceReply(
-      Session session, RespWriter out, int length, long drained, String error) {
-    if (out.drained() == drained) {
-      out.truncate(length);
-    } else {
-      session.closeAfterReply();
-    }
-    out.error(error);
   }
 }

@@ -6,12 +6,14 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.KeyChange.Reason;
+import io.hydrion.execution.change.KeyspaceEventCollector;
+import io.hydrion.execution.change.PendingChanges;
 import io.hydrion.execution.session.BlockedClients;
 import io.hydrion.execution.session.DatabaseKey;
 import io.hydrion.execution.session.Session;
-import io.hydrion.execution.tracking.Cause;
-import io.hydrion.execution.tracking.Tracker;
-import io.hydrion.execution.tracking.Tracking;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -23,9 +25,6 @@ import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
-import io.hydrion.store.KeyListener.Change;
-import io.hydrion.store.KeyListener.Replacement;
-import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
@@ -33,27 +32,17 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.Arena;
-import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
-import io.hydrion.store.list.ListValue;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.policy.MissRatioCurve;
-import io.hydrion.store.set.SetValue;
-import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.store.type.ValueDraft;
-import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.NameBatch;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletionStage;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,10 +50,7 @@ import org.jspecify.annotations.Nullable;
  * statistics and access time, and every change is signalled to watching, listening and blocked
  * clients. Belongs to a worker; the locks of the keys' shards are held.
  */
-public final class Database implements AggregateValue.Owner {
-  private static final long NO_ROOM = -1;
-
-  private static final Logger LOG = LogManager.getLogger(Database.class);
+public final class Database implements AggregateValue.Owner, ChangeOrigin {
 
   private static final int LAZILY_FREED_MIN = 64;
 
@@ -73,33 +59,12 @@ public final class Database implements AggregateValue.Owner {
   private final Settings settings;
   private final ServerFlags flags;
   private final Stores stores;
-  private final KeyListeners listeners;
-  private final Tracking tracking;
-  private final Cause.AfterCommand afterCommand;
+  private final PendingChanges keyChanges;
+  private final KeyspaceEventCollector events;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
-  private final List<ValueDraft> drafts = new ArrayList<>();
+  private final CollectionViews values;
   private int index;
-  private @Nullable SetValue set;
-  private @Nullable SetValue otherSet;
-  private @Nullable HashValue hash;
-  private @Nullable StreamValue stream;
-  private @Nullable ArrayValue array;
-  private @Nullable SortedSetValue sortedSet;
-  private @Nullable ListValue list;
-  private @Nullable ListValue otherList;
-  private final HashValue.ExpiredVisitor onExpiredField = this::fieldExpires;
-
-  /** The names of fields of the current hash that have expired, or changed, if they are wanted. */
-  private final List<byte[]> expiredNames = new ArrayList<>();
-
-  private final List<byte[]> changedNames = new ArrayList<>();
-
-  /** The length of {@link #changedNames}, or {@link #NO_ROOM} once they have been dropped. */
-  private long changedNameBytes;
-
-  /** What {@link #expiredNames} take, or {@link #NO_ROOM} once they have been dropped. */
-  private long expiredNameBytes;
 
   Database(Request request, Worker worker) {
     this.request = request;
@@ -108,9 +73,9 @@ public final class Database implements AggregateValue.Owner {
     settings = context.settings();
     flags = context.flags();
     stores = context.keyspace().stores();
-    listeners = context.keyListeners();
-    tracking = context.tracking();
-    afterCommand = sending -> request.afterReply(() -> send(sending));
+    keyChanges = worker.keyChanges();
+    events = worker.events();
+    values = new CollectionViews(request, this);
     waiters = context.waiters();
     keyspace = context.keyspace();
   }
@@ -122,6 +87,15 @@ public final class Database implements AggregateValue.Owner {
 
   public int index() {
     return index;
+  }
+
+  /** Its collections. */
+  public CollectionViews values() {
+    return values;
+  }
+
+  Worker worker() {
+    return worker;
   }
 
   /** What the access bits of its keys mean. */
@@ -177,8 +151,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Shows a read or a change of a key to its store's estimate of the hit rate. */
   private void sample(Entry entry, boolean isRead, boolean exists) {
-    MissRatioCurve curve = stores.curve(index);
-    if (curve != null && curve.follows(entry.hash())) {
+    if (stores.curve(index) instanceof MissRatioCurve curve && curve.follows(entry.hash())) {
       long bytes = exists ? partition(entry).bytesOf(entry) : 0;
       long expireAt = exists ? entry.expireAt() : Partition.NEVER;
       if (isRead) {
@@ -195,8 +168,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void count(NamedStore.Count what) {
-    NamedStore store = stores.of(index);
-    if (store != null) {
+    if (stores.of(index) instanceof NamedStore store) {
       store.count(what);
     }
   }
@@ -220,7 +192,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Marks a key as used, unless the client has CLIENT NO-TOUCH on. */
   private void used(Entry entry) {
-    if (!request.session().isNoTouch() || request.command().name().equals("touch")) {
+    if (!request.session().modes().isNoTouch || request.command().name().equals("touch")) {
       int bits = policy().used(entry.hash(), entry.access(), worker.nowMillis());
       if (bits != entry.access()) {
         entry.setAccess(bits);
@@ -327,7 +299,7 @@ public final class Database implements AggregateValue.Owner {
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_EXPIRE));
     worker.stats().expiredKeys++;
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EXPIRE);
-    signal(entry, Change.EXPIRY, KeyspaceEvents.EXPIRED, "expired");
+    signal(entry, Reason.EXPIRY, KeyspaceEvents.EXPIRED, "expired");
   }
 
   /** Records a key that another node of the cluster has now; the caller removes it. */
@@ -335,8 +307,7 @@ public final class Database implements AggregateValue.Owner {
     wakeStreamReaders(entry);
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_SERVER_DEL);
-    listeners.keyChanged(index, entry, Change.SLOT_MOVE);
-    invalidate(entry, Change.SLOT_MOVE);
+    record(entry, Reason.SLOT_MOVE, "");
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
@@ -345,7 +316,7 @@ public final class Database implements AggregateValue.Owner {
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_EVICTION));
     count(NamedStore.Count.EVICTED_KEYS);
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EVICTION);
-    signal(entry, Change.EVICTION, KeyspaceEvents.EVICTED, "evicted");
+    signal(entry, Reason.EVICTION, KeyspaceEvents.EVICTED, "evicted");
   }
 
   /** Sets a key to a string. */
@@ -541,112 +512,6 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /**
-   * The set at a key that has just been looked up, empty when there is none. Valid until the next
-   * call.
-   *
-   * @throws CommandError WRONGTYPE
-   */
-  public SetValue set(Entry entry) {
-    require(entry, ValueType.SET);
-    set = set == null ? new SetValue(this, partition(entry), entry) : set;
-    set.open(partition(entry), entry);
-    return set;
-  }
-
-  /** A second set, usable at the same time as {@link #set}. */
-  public SetValue otherSet(Entry entry) {
-    require(entry, ValueType.SET);
-    otherSet = otherSet == null ? new SetValue(this, partition(entry), entry) : otherSet;
-    otherSet.open(partition(entry), entry);
-    return otherSet;
-  }
-
-  /** As {@link #set}, but it stays valid after further calls. */
-  public SetValue newSet(Entry entry) {
-    require(entry, ValueType.SET);
-    SetValue own = new SetValue(this, partition(entry), entry);
-    own.open(partition(entry), entry);
-    return own;
-  }
-
-  /** As {@link #set}, for a hash. */
-  public HashValue hash(Entry entry) {
-    require(entry, ValueType.HASH);
-    if (expiredNameBytes != 0 || changedNameBytes != 0 || !changedNames.isEmpty()) {
-      changedNameBytes = 0;
-      expiredNameBytes = 0;
-      expiredNames.clear();
-      changedNames.clear();
-    }
-    hash = hash == null ? new HashValue(this, partition(entry), entry) : hash;
-    hash.open(partition(entry), entry);
-    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
-    hash.setNow(now, flags.expiresKeys(), onExpiredField);
-    return hash;
-  }
-
-  private void fieldExpires(ByteBuffer a, int off, int len) {
-    if (flags.notifiesFields() && expiredNameBytes != NO_ROOM) {
-      expiredNameBytes += NameBatch.bytesOf(len);
-      if (mayPublish(expiredNameBytes)) {
-        expiredNames.add(Buffers.copy(a, off, len));
-      } else {
-        expiredNameBytes = NO_ROOM;
-        expiredNames.clear();
-      }
-    }
-    worker.effects().deletedField(index, Objects.requireNonNull(hash).entry(), a, off, len);
-  }
-
-  /** As {@link #set}, for a stream. */
-  public StreamValue stream(Entry entry) {
-    require(entry, ValueType.STREAM);
-    stream = stream == null ? new StreamValue(this, partition(entry), entry) : stream;
-    stream.open(partition(entry), entry);
-    return stream;
-  }
-
-  /** As {@link #set}, for an array. */
-  public ArrayValue array(Entry entry) {
-    require(entry, ValueType.ARRAY);
-    array = array == null ? new ArrayValue(this, partition(entry), entry) : array;
-    array.open(partition(entry), entry);
-    return array;
-  }
-
-  /** As {@link #set}, for a sorted set. */
-  public SortedSetValue sortedSet(Entry entry) {
-    require(entry, ValueType.SORTED_SET);
-    sortedSet = sortedSet == null ? new SortedSetValue(this, partition(entry), entry) : sortedSet;
-    sortedSet.open(partition(entry), entry);
-    return sortedSet;
-  }
-
-  /** As {@link #sortedSet}, but it stays valid after further calls. */
-  public SortedSetValue newSortedSet(Entry entry) {
-    require(entry, ValueType.SORTED_SET);
-    SortedSetValue own = new SortedSetValue(this, partition(entry), entry);
-    own.open(partition(entry), entry);
-    return own;
-  }
-
-  /** As {@link #set}, for a list. */
-  public ListValue list(Entry entry) {
-    require(entry, ValueType.LIST);
-    list = list == null ? new ListValue(this, partition(entry), entry) : list;
-    list.open(partition(entry), entry);
-    return list;
-  }
-
-  /** A second list, usable at the same time as {@link #list}. */
-  public ListValue otherList(Entry entry) {
-    require(entry, ValueType.LIST);
-    otherList = otherList == null ? new ListValue(this, partition(entry), entry) : otherList;
-    otherList.open(partition(entry), entry);
-    return otherList;
-  }
-
-  /**
    * Checks the type of a key that has just been looked up, if it exists.
    *
    * @throws CommandError WRONGTYPE
@@ -685,41 +550,15 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void deleteEmptied(Entry entry) {
-    signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, "del");
+    signal(entry, Reason.DELETE, KeyspaceEvents.GENERIC, "del");
     partition(entry).delete(entry);
-  }
-
-  /**
-   * A value under construction, to be stored at a key of this database. It ends with the command.
-   */
-  public ValueDraft draft() {
-    drafts.add(new ValueDraft(limits(), keyspace));
-    return drafts.getLast();
-  }
-
-  void closeDrafts() {
-    while (!drafts.isEmpty()) {
-      drafts.removeLast().close();
-    }
-  }
-
-  /** See {@link Worker#forgetValues}. */
-  void forgetValues() {
-    set = null;
-    otherSet = null;
-    hash = null;
-    stream = null;
-    array = null;
-    sortedSet = null;
-    list = null;
-    otherList = null;
   }
 
   /**
    * Replaces a key's value with that of a draft, which is consumed, and signals the changes with an
    * event of the value's type.
    *
-   * @throws NoMemoryException when there is no room; the key keeps its old value
+   * @throws NoMemoryException when there is no memory; the key keeps its old value
    */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt, String event, long changes) {
     ValueType old = typeOf(to);
@@ -737,7 +576,7 @@ public final class Database implements AggregateValue.Owner {
       draft.partition().setExpiry(from, expireAt);
     }
     from.setAccess(isNew ? added(to) : to.access());
-    partition(to).storeMoved(to, draft.partition(), from);
+    partition(to).copier().storeMoved(to, draft.partition(), from);
     if (isNew) {
       notifyEvent(to, KeyspaceEvents.NEW, "new");
     }
@@ -746,16 +585,9 @@ public final class Database implements AggregateValue.Owner {
 
   /** Names a field that changes, by its argument, for {@link #changedFields}. */
   public void changesField(int argument) {
-    if (flags.notifiesFields() && changedNameBytes != NO_ROOM) {
-      changedNameBytes += request.length(argument);
-      if (mayPublish(changedNameBytes)) {
-        changedNames.add(
-            Bytes.copy(
-                request.bytes(argument), request.offset(argument), request.length(argument)));
-      } else {
-        changedNameBytes = NO_ROOM;
-        changedNames.clear();
-      }
+    if (flags.notifiesFields()) {
+      events.changed.add(
+          request.buffer(argument), request.offset(argument), request.length(argument));
     }
   }
 
@@ -777,19 +609,21 @@ public final class Database implements AggregateValue.Owner {
     int expired = fields.expired();
     if (expired > 0) {
       worker.stats().expiredFields += expired;
-      invalidate(entry, Change.EXPIRY);
-      signalChange(entry, "hexpired", expiredNames);
+      written(entry);
+      record(entry, Reason.FIELD_EXPIRY, "hexpired");
+      events.add(index, entry, "hexpired", events.expired);
     }
     if (changes > 0) {
       worker.stats().dirty += changes;
-      invalidate(entry, Change.WRITE);
-      signalChange(entry, event, changedNames);
+      written(entry);
+      record(entry, Reason.WRITE, event);
+      events.add(index, entry, event, events.changed);
       if (also != null) {
-        signalChange(entry, also, changedNames);
+        events.add(index, entry, also, events.changed);
       }
     }
     if (expired + changes > 0 && fields.isEmpty()) {
-      signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, "del");
+      signal(entry, Reason.DELETE, KeyspaceEvents.GENERIC, "del");
       if (entry.exists()) {
         partition(entry).delete(entry);
       }
@@ -805,7 +639,7 @@ public final class Database implements AggregateValue.Owner {
     } catch (TierException | NoMemoryException e) {
       return 1; // it is tried again, and must not keep other keys from expiring
     }
-    HashValue fields = hash(entry);
+    HashValue fields = values.hash(entry);
     int met = fields.sweep(most);
     expiredFields(entry, fields);
     return Math.max(1, met);
@@ -818,7 +652,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
     signalReplaced(to);
-    partition(to).storeCopy(to, partition(fromDatabase, from), from, added(to));
+    partition(to).copier().storeCopy(to, partition(fromDatabase, from), from, added(to));
     stored(to);
   }
 
@@ -828,7 +662,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeMoved(Entry to, int fromDatabase, Entry from) {
     signalReplaced(to);
-    partition(to).storeMoved(to, partition(fromDatabase, from), from);
+    partition(to).copier().storeMoved(to, partition(fromDatabase, from), from);
     stored(to);
   }
 
@@ -847,7 +681,7 @@ public final class Database implements AggregateValue.Owner {
   public void delete(Entry entry, String event) {
     wakeStreamReaders(entry);
     worker.stats().dirty++;
-    signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, event);
+    signal(entry, Reason.DELETE, KeyspaceEvents.GENERIC, event);
     partition(entry).delete(entry);
   }
 
@@ -896,18 +730,10 @@ public final class Database implements AggregateValue.Owner {
     signalChange(entry, eventClass, event);
   }
 
-  private void signalChange(Entry entry, String event, List<byte[]> fields) {
-    written(entry);
-    if (flags.isObserved()) {
-      listeners.keyChanged(index, entry, Change.WRITE);
-      notifyEvent(entry, event, fields);
-    }
-  }
-
   /** Signals a change to watching and listening clients, without counting another change. */
   public void signalChange(Entry entry, int eventClass, String event) {
     written(entry);
-    signal(entry, Change.WRITE, eventClass, event);
+    signal(entry, Reason.WRITE, eventClass, event);
   }
 
   private void written(Entry entry) {
@@ -921,43 +747,21 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  private void signal(Entry entry, Change change, int eventClass, String event) {
-    if (change == Change.DELETE || change == Change.EXPIRY) {
+  private void signal(Entry entry, Reason change, int eventClass, String event) {
+    if (change == Reason.DELETE || change == Reason.EXPIRY) {
       sample(entry, false, false);
     }
-    invalidate(entry, change);
-    if (flags.isObserved()) {
-      listeners.keyChanged(index, entry, change);
-      notifyEvent(entry, eventClass, event);
-    }
+    record(entry, change, event);
+    notifyEvent(entry, eventClass, event);
   }
 
-  /** Reports a change only to caching clients: as in Redis, WATCH and subscribers miss it. */
+  private void record(Entry entry, Reason change, String event) {
+    keyChanges.add(index, entry, change, event, this);
+  }
+
+  /** Signals a change that, as in Redis, neither fails a WATCH nor publishes an event. */
   public void invalidate(Entry entry) {
-    invalidate(entry, Change.WRITE);
-  }
-
-  /** Tells the clients that may have cached a key. */
-  private void invalidate(Entry entry, Change change) {
-    if (tracking.isActive()) {
-      boolean isAskedFor = change == Change.WRITE || change == Change.DELETE;
-      Cause cause =
-          cause(change == Change.SLOT_MOVE, isAskedFor ? Tracker.writerId(request.client()) : 0);
-      tracking.invalidate(index, entry.keyBytes(), entry.keyOffset(), entry.keyLength(), cause);
-    }
-  }
-
-  /** Invalidations leave before the writer's reply: both clients may be in one application. */
-  private void send(Cause.Sending invalidations) {
-    CompletionStage<?> sent = invalidations.start();
-    if (worker.current() instanceof Session writer) {
-      writer.output().flushAfter(sent);
-    }
-  }
-
-  private Cause cause(boolean isOnlyHere, long writer) {
-    boolean isCopy = isOnlyHere || request.isReplaying();
-    return new Cause(isCopy ? Cause.Kind.COPY : Cause.Kind.LOCAL, writer, afterCommand);
+    record(entry, Reason.METADATA, "");
   }
 
   /**
@@ -966,115 +770,50 @@ public final class Database implements AggregateValue.Owner {
    */
   public void changedGroups(Entry entry, String event) {
     worker.stats().dirty++;
-    invalidate(entry, Change.WRITE);
+    record(entry, Reason.METADATA, event);
     if (!event.isEmpty()) {
       notifyEvent(entry, KeyspaceEvents.STREAM, event);
     }
   }
 
   private void notifyEvent(Entry entry, int eventClass, String event) {
-    if ((flags.notifiedClasses() & eventClass) != 0 && mayPublish(entry.keyLength())) {
-      worker
-          .changes()
-          .add(new PostCommandTasks.Event(eventClass, event, index, entry.copyKey(), List.of()));
-    }
-  }
-
-  private boolean mayPublish(long nameBytes) {
-    boolean fits =
-        !worker.changes().isFull()
-            && (nameBytes <= Heap.UNCHECKED_MAX
-                || nameBytes <= worker.context().budget().work().limit() / 8);
-    if (!fits && worker.changes().recordDropped()) {
-      LOG.warn("Keyspace events are not published: work-memory is too small for them");
-    }
-    return fits;
-  }
-
-  /** Publishes an event of a hash with the names of its fields. */
-  private void notifyEvent(Entry entry, String event, List<byte[]> fields) {
-    if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0
-        && mayPublish(entry.keyLength() + PostCommandTasks.length(fields))) {
-      List<byte[]> names = List.copyOf(fields);
-      worker
-          .changes()
-          .add(
-              new PostCommandTasks.Event(
-                  KeyspaceEvents.HASH, event, index, entry.copyKey(), names));
-    }
-  }
-
-  /**
-   * Removes all keys in constant time; the locks of all shards are held. Invalidates WATCH for
-   * existing keys; publishes no events.
-   *
-   * @param lazily whether Redis would free them in the background
-   */
-  public void flush(boolean lazily) {
-    MissRatioCurve curve = stores.curve(index);
-    if (curve != null) {
-      curve.flushed();
-    }
-    tracking.invalidateAll(cause(false, 0));
-    keyspace.markIncomplete();
-    for (int i = 0; i < keyspace.shardCount(); i++) {
-      Partition partition = keyspace.shard(i).partition(index);
-      if (partition != null) {
-        listeners.partitionReplaced(
-            i, index, partition, null, Replacement.FLUSH, worker.nowMillis());
-        worker.stats().dirty += partition.size();
-        worker.stats().lazyFreed += lazily ? partition.size() : 0;
-        keyspace.shard(i).drop(index);
-        allReady(i, index);
-      }
-    }
-  }
-
-  /** Deletes a store with all its keys; the locks of all shards are held. */
-  public void dropStore(int database) {
-    int selected = index;
-    select(database);
-    flush(false);
-    select(selected);
-    stores.drop(database);
+    events.add(index, entry, eventClass, event);
   }
 
   /** Signals to clients blocked on a key that they may now be served. */
   public void ready(Entry entry) {
     if (waiters.size() > 0) {
-      DatabaseKey key = waiters.awaited(index, entry);
-      if (key != null) {
+      if (waiters.awaited(index, entry) instanceof DatabaseKey key) {
         worker.changes().addReady(key);
       }
     }
   }
 
-  /** As above, for all keys of a shard and database that has been swapped as a whole. */
-  private void allReady(int shard, int database) {
-    if (waiters.size() > 0) {
-      waiters.awaited(shard, database).forEach(worker.changes()::addReady);
-    }
+  // ---- as the origin of changes
+
+  @Override
+  public Session client() {
+    return request.client();
   }
 
-  /**
-   * Swaps the keys of two databases; the locks of all shards are held. Invalidates WATCH for keys
-   * that exist in either.
-   */
-  public void swap(int one, int other) {
-    keyspace.markIncomplete();
-    boolean isFullSync = Math.max(one, other) >= stores.capacity();
-    Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
-    tracking.invalidateAll(cause(isFullSync, 0));
-    for (int i = 0; i < keyspace.shardCount() && one != other; i++) {
-      Shard shard = keyspace.shard(i);
-      Partition first = shard.partition(one);
-      Partition second = shard.partition(other);
-      listeners.partitionReplaced(i, one, first, second, why, worker.nowMillis());
-      listeners.partitionReplaced(i, other, second, first, why, worker.nowMillis());
-      shard.swap(one, other);
-      allReady(i, one);
-      allReady(i, other);
+  @Override
+  public boolean isReplaying() {
+    return request.isReplaying();
+  }
+
+  @Override
+  public long nowMillis() {
+    return worker.nowMillis();
+  }
+
+  @Override
+  public void beforeReply(Supplier<? extends CompletionStage<?>> task) {
+    worker.changes().addFirst(() -> flushAfter(task.get()));
+  }
+
+  private void flushAfter(CompletionStage<?> task) {
+    if (worker.current() instanceof Session writer) {
+      writer.output().flushAfter(task);
     }
-    worker.stats().dirty++;
   }
 }

@@ -35,7 +35,7 @@ import java.util.List;
  *
  * <p>While the journal has no reader, nothing is kept and naming an effect costs next to nothing.
  *
- * <p>A record is bounded by work-memory. Room for a command's effects is {@linkplain #prepare
+ * <p>A record is bounded by work-memory. Space for a command's effects is {@linkplain #prepare
  * reserved} before it runs. If a record still outgrows the memory, it is dropped whole, and the
  * journal gets a {@linkplain Journal#appendGap gap} that only a snapshot can fill.
  */
@@ -45,7 +45,7 @@ public final class Effects {
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
-  /** Room for the small arguments after a large one, and for the journal's tail. */
+  /** Space for the small arguments after a large one, and for the journal's tail. */
   private static final int OPTIONS_BYTES = 256;
 
   private static final long RECORD_MAX = Integer.MAX_VALUE - 128;
@@ -164,7 +164,7 @@ public final class Effects {
   }
 
   /**
-   * Reserves room for the effects of a write that is about to run. A client's deletion goes on
+   * Reserves memory for the effects of a write that is about to run. A client's deletion goes on
    * without, since it may be what frees the memory. So does a command that runs alone: it logs
    * other bytes than it was sent, after a wait, and reserves for them itself.
    *
@@ -193,15 +193,14 @@ public final class Effects {
     for (int i = 1; i < request.argc(); i++) {
       more -= request.largeArgument(i) == null ? 0 : request.length(i);
     }
-
-    return !isKept || isLost || hasRoom(more) || grow(more, request.isCalledByScript());
+    return !isKept || isLost || hasSpace(more) || grow(more, request.isCalledByScript());
   }
 
-  /** Reserves room for further effects of about this many bytes; false when there is none. */
+  /** Reserves memory for further effects of about this many bytes; false when there is none. */
   public boolean tryReserve(long more) {
     return !isKept
         || isLost
-        || hasRoom(more + OPTIONS_BYTES)
+        || hasSpace(more + OPTIONS_BYTES)
         || (isLoadable(more) && grow(more + OPTIONS_BYTES, true));
   }
 
@@ -348,7 +347,7 @@ public final class Effects {
     select(inDatabase);
     commands++;
     missing = argc;
-    boolean unused = reserve(NUMBER_MAX); // there is always room for so little
+    boolean unused = reserve(NUMBER_MAX); // there is always space for so little
     commandStart = length;
     putCount('*', argc);
   }
@@ -482,13 +481,13 @@ public final class Effects {
     return true;
   }
 
-  /** Makes room for this many bytes, or loses the record; false when they cannot be written. */
+  /** Reserves space for this many bytes, or loses the record; false when they cannot be written. */
   private boolean reserve(long more) {
-    if (hasRoom(more) || (!isLost && grow(more, false))) {
+    if (hasSpace(more) || (!isLost && grow(more, false))) {
       return true;
     }
     lose();
-    return hasRoom(more);
+    return hasSpace(more);
   }
 
   private void lose() {
@@ -497,7 +496,7 @@ public final class Effects {
   }
 
   /** Whether this many bytes fit, and what the journal appends to them. */
-  private boolean hasRoom(long more) {
+  private boolean hasSpace(long more) {
     return bytes.length - length >= more + Journal.TAIL;
   }
 

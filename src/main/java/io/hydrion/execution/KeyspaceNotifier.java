@@ -1,8 +1,10 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;

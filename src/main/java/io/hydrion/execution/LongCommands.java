@@ -35,7 +35,7 @@ public final class LongCommands {
   private static final int COMMANDS_MAX = 64;
 
   /** How long a reply may wait for those to the client's next commands. */
-  private static final long REPLY_DELAY_NS = 200_000;
+  private static final long REPLY_DELAY_NANOS = 200_000;
 
   /** Larger replies are sent by themselves, which saves two copies. */
   private static final int JOINED_MAX = 64 * 1024;
@@ -115,7 +115,6 @@ public final class LongCommands {
   }
 
   private void run(Turn turn) {
-
     try {
       runAll(turn);
     } catch (RuntimeException e) { // its client would wait for ever
@@ -150,7 +149,7 @@ public final class LongCommands {
       reply.release();
       long now = context.clock().nanos();
       // Nobody waits for the next command's end to learn of this one's.
-      if (now - began > REPLY_DELAY_NS || !worker.changes().isEmpty()) {
+      if (now - began > REPLY_DELAY_NANOS || !worker.changes().isEmpty()) {
         Blocking.reply(session, OwnedBytes.wrap(replies.toByteArray()), position, pending);
         replies.reset();
         position = 0;

@@ -1,12 +1,15 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
+import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.execution.session.BlockedClients;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Sessions;
-import io.hydrion.execution.session.Watches;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tracking.Tracking;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.persistence.log.Journal;
@@ -15,21 +18,29 @@ import io.hydrion.security.acl.Users;
 import io.hydrion.security.audit.AuditLog;
 import io.hydrion.security.limits.Logins;
 import io.hydrion.security.limits.RateLimiter;
-import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.time.Clock;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
-/** What all threads that run commands share. Everything in it is thread-safe. */
+/**
+ * What all parts of a server share. Everything in it is thread-safe.
+ *
+ * @param disk encrypts, if the server's files are encrypted
+ */
 public record ServerContext(
     Settings settings,
     Clock clock,
+    Scheduler timers,
+    Disk disk,
     RandomGenerator random,
     Keyspace keyspace,
     MemoryBudget budget,
     CommandTable commands,
     ServerFlags flags,
+    Pause pause,
     Users users,
     Sessions sessions,
     KeyListeners keyListeners,

@@ -295,7 +295,9 @@ public final class StoreRules {
         && (group.equals("string") || group.equals("bitmap"))) {
       ColdRecord.pointAtDecompressed(found); // a copy, which these commands only read
     } else {
-      partition.storeCopy(found, partition, ColdRecord.decompressed(found), found.access());
+      partition
+          .copier()
+          .storeCopy(found, partition, ColdRecord.decompressed(found), found.access());
       written.putIfAbsent(keyOf(request.db().index(), found), false);
     }
   }

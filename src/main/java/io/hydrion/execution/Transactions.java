@@ -3,11 +3,11 @@ package io.hydrion.execution;
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 
 import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.QueuedCommand;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
-import io.hydrion.execution.session.Watches;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;

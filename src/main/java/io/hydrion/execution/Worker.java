@@ -1,9 +1,17 @@
 package io.hydrion.execution;
 
+import io.hydrion.execution.change.KeyspaceEventCollector;
+import io.hydrion.execution.change.PendingChanges;
+import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.metrics.WorkerStats;
 import io.hydrion.execution.session.MessageSender;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.execution.worker.CommandTimer;
+import io.hydrion.execution.worker.EvictionPool;
+import io.hydrion.execution.worker.HeldLocks;
+import io.hydrion.execution.worker.Prefetch;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespWriter;
@@ -37,6 +45,8 @@ public final class Worker implements MessageSender {
   private final CommandTimer timer;
   private final HeldLocks locks;
   private final PostCommandTasks changes;
+  private final PendingChanges keyChanges;
+  private final KeyspaceEventCollector events;
   private final Effects effects;
   private final boolean replaying;
   private final Request request;
@@ -89,7 +99,9 @@ public final class Worker implements MessageSender {
     out = newWriter();
     stats = context.telemetry().counters().newStats();
     timer = new CommandTimer(context.clock(), context.flags(), stats);
-    locks = new HeldLocks(context.keyspace(), context.settings());
+    keyChanges = new PendingChanges(context.keyspace(), context.keyListeners());
+    events = new KeyspaceEventCollector(context.flags(), changes, context.budget().work());
+    locks = new HeldLocks(context.keyspace(), context.settings(), keyChanges);
     effects = new Effects(context, replaying);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
@@ -162,6 +174,14 @@ public final class Worker implements MessageSender {
     return changes;
   }
 
+  public PendingChanges keyChanges() {
+    return keyChanges;
+  }
+
+  KeyspaceEventCollector events() {
+    return events;
+  }
+
   /** The effects of its commands on keys. */
   public Effects effects() {
     return effects;
@@ -203,7 +223,7 @@ public final class Worker implements MessageSender {
    * Starts running a client's commands; {@link #end} must follow.
    *
    * @param bytes how many bytes of commands have been received
-   * @param free how many more bytes their buffer has room for
+   * @param free how many more bytes their buffer has space for
    */
   public void begin(Session session, int bytes, int free) {
     reset();
@@ -327,7 +347,7 @@ public final class Worker implements MessageSender {
     return inputBytes;
   }
 
-  /** How much room its buffer has after {@link #inputBytes}, in bytes. */
+  /** How much space its buffer has after {@link #inputBytes}, in bytes. */
   public int inputFree() {
     return inputFree;
   }

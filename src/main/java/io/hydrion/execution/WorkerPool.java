@@ -33,8 +33,7 @@ public final class WorkerPool {
   /** See {@link Worker#forgetValues}. */
   void forgetValues() {
     for (int i = idle.size(); i > 0; i--) {
-      Worker worker = idle.poll();
-      if (worker != null) {
+      if (idle.poll() instanceof Worker worker) {
         worker.forgetValues();
         release(worker);
       }

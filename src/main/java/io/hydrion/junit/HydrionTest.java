@@ -37,7 +37,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * caches it. The properties {@code spring.data.redis.*} lead to them, and {@code LocalDeployment}
  * and {@code Hydrion} are beans.
  *
- * <p>When tests run in parallel, those that share servers take turns.
+ * <p>When tests run in parallel, those that share servers run one at a time.
  */
 @Documented
 @Inherited

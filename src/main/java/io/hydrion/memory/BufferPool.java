@@ -23,13 +23,13 @@ public final class BufferPool {
   /** Shorter arrays are not pooled. */
   public static final int POOLED_MIN = 16 * 1024;
 
-  private static final long IDLE_NS_MAX = 2_000_000_000;
+  private static final long IDLE_NANOS_MAX = 2_000_000_000;
 
   /** Idle arrays take at most this much, besides one that is larger by itself. */
   private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 16);
 
   /** The reference is soft, so that the collector takes idle arrays before it gives up. */
-  private record Idle(SoftReference<byte[]> array, int length, long sinceNs) {}
+  private record Idle(SoftReference<byte[]> array, int length, long sinceNanos) {}
 
   /** By length; the most recently used is the last. */
   private static final NavigableMap<Integer, Deque<Idle>> IDLE = new TreeMap<>();
@@ -46,7 +46,7 @@ public final class BufferPool {
     return idleBytes;
   }
 
-  /** An array of at least this length, with undefined content; null when there is no room. */
+  /** An array of at least this length, with undefined content; null when there is no memory. */
   public static byte @Nullable [] tryTake(int length) {
     byte[] array = reuse(length);
     if (array == null && length > Heap.UNCHECKED_MAX) {
@@ -68,8 +68,7 @@ public final class BufferPool {
 
   /** Drops an idle array whose work a new one of this length will do, or each size would stay. */
   private static synchronized void dropSuperseded(int length) {
-    Integer shorter = IDLE.lowerKey(length);
-    if (shorter != null && shorter > length / 2) {
+    if (IDLE.lowerKey(length) instanceof Integer shorter && shorter > length / 2) {
       drop(shorter);
     }
   }
@@ -156,7 +155,8 @@ public final class BufferPool {
 
   private static void dropOldest() {
     Deque<Idle> arrays =
-        Collections.min(IDLE.values(), Comparator.comparingLong(each -> each.getFirst().sinceNs));
+        Collections.min(
+            IDLE.values(), Comparator.comparingLong(each -> each.getFirst().sinceNanos));
     int length = arrays.removeFirst().length;
     idleBytes -= length;
     if (arrays.isEmpty()) {
@@ -168,7 +168,7 @@ public final class BufferPool {
   public static synchronized void trim() {
     long now = System.nanoTime();
     for (Deque<Idle> arrays : IDLE.values()) {
-      while (!arrays.isEmpty() && now - arrays.getFirst().sinceNs > IDLE_NS_MAX) {
+      while (!arrays.isEmpty() && now - arrays.getFirst().sinceNanos > IDLE_NANOS_MAX) {
         idleBytes -= arrays.removeFirst().length;
       }
     }

@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
  * this. Thread-safe.
  */
 public final class HeapTrimmer {
-  private static final long PERIOD_NS = 100_000_000;
+  private static final long PERIOD_NANOS = 100_000_000;
 
   /** After a collection that has not helped, the next one waits for so long. */
-  private static final long BACKOFF_NS = 250_000_000;
+  private static final long BACKOFF_NANOS = 250_000_000;
 
   /** The heap may exceed what the server holds by this much more than after the last cycle. */
   private static final long SLACK_BYTES = 16L << 20;
@@ -38,9 +38,9 @@ public final class HeapTrimmer {
   private static volatile boolean isRequested;
 
   // Guarded by the class's lock.
-  private static long endNs = System.nanoTime();
-  private static long durationNs;
-  private static long failedNs = endNs - BACKOFF_NS;
+  private static long endNanos = System.nanoTime();
+  private static long durationNanos;
+  private static long failedNanos = endNanos - BACKOFF_NANOS;
 
   /** By how much the heap has exceeded what the server holds after the last cycle. */
   private static long level = USUAL_BYTES;
@@ -76,11 +76,11 @@ public final class HeapTrimmer {
   public static synchronized void collect() {
     if (isRunning) {
       isRequested = false;
-      long beganNs = System.nanoTime();
+      long beganNanos = System.nanoTime();
       long held = Heap.heldBytes();
       System.gc();
-      endNs = System.nanoTime();
-      durationNs = endNs - beganNs;
+      endNanos = System.nanoTime();
+      durationNanos = endNanos - beganNanos;
       level = Runtime.getRuntime().totalMemory() - Math.max(held, Heap.heldBytes());
     }
   }
@@ -97,7 +97,7 @@ public final class HeapTrimmer {
     if (!isEnough.getAsBoolean()) { // it may have waited for another thread's collection
       Heap.dropIdle();
     }
-    if (System.nanoTime() - failedNs < BACKOFF_NS) {
+    if (System.nanoTime() - failedNanos < BACKOFF_NANOS) {
       return isEnough.getAsBoolean();
     }
     // The second cycle finds floating garbage, and gives back what the first has emptied.
@@ -108,7 +108,7 @@ public final class HeapTrimmer {
     if (isEnough.getAsBoolean()) {
       return true;
     }
-    failedNs = System.nanoTime();
+    failedNanos = System.nanoTime();
     return false;
   }
 
@@ -135,7 +135,7 @@ public final class HeapTrimmer {
     isConcurrent = vm != null && isOn(vm, "UseG1GC") && isOn(vm, "ExplicitGCInvokesConcurrent");
     isRunning = isConcurrent || (vm != null && isOn(vm, "UseSerialGC"));
     while (isConcurrent) {
-      LockSupport.parkNanos(PERIOD_NS);
+      LockSupport.parkNanos(PERIOD_NANOS);
       trimIfWorthIt();
     }
   }
@@ -152,7 +152,7 @@ public final class HeapTrimmer {
     level = Math.max(usual, Math.min(level - (level - usual) / 64, excess));
     long urgency =
         (excess - level) / (SLACK_BYTES + held / 32) + (isRequested ? TIME_SHARE / 4 : 0);
-    if (urgency > 0 && System.nanoTime() - endNs >= TIME_SHARE * durationNs / urgency) {
+    if (urgency > 0 && System.nanoTime() - endNanos >= TIME_SHARE * durationNanos / urgency) {
       collect();
       awaitMixedCollections(() -> Heap.usedBytes() - Heap.heldBytes() < usual);
     }

@@ -226,7 +226,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /**
    * What work may borrow; negative when the data takes more than the machine has for it. Work is
-   * mostly on the heap, where it needs room to grow and for its garbage: it gets half of what is
+   * mostly on the heap, where it needs space to grow and for its garbage: it gets half of what is
    * free.
    */
   long unusedByData() {
@@ -236,7 +236,7 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   /** The largest part of the data besides the keys, if those parts take half of the limit. */
-  public @Nullable Part crowdingPart() {
+  public @Nullable Part dominantPart() {
     if (sampledData + bytes(Part.SCRIPTS) <= limit() / 2) {
       return null;
     }

@@ -112,8 +112,7 @@ final class PageHeap {
 
   /** Adds a dirty run, so that nobody has to wait for its pages to be faulted in. */
   void prefault(int length) {
-    Run run = takeClean(length);
-    if (run != null) {
+    if (takeClean(length) instanceof Run run) {
       for (int at = 0; at < length; at += VirtualMemory.PAGE) {
         run.slab.put(run.offset + at, (byte) 0);
       }

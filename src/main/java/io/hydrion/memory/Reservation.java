@@ -29,7 +29,6 @@ public final class Reservation implements AutoCloseable {
     }
     add(more);
     boolean fits = more <= 0 || memory.hasFree(0); // others may have had the same idea
-
     if (!fits) {
       add(-more);
     }

@@ -60,10 +60,6 @@ public final class Span {
     return length;
   }
 
-  public Use use() {
-    return use;
-  }
-
   /** For the one owner that decides what it is: the request, and then the store. */
   public void setUse(Use value) {
     allocator.count(use, -length);

@@ -6,7 +6,6 @@ import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.execution.CommandDefinition;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
@@ -15,8 +14,6 @@ import io.hydrion.replication.ReplicatedState;
 import io.hydrion.replication.Replication;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
-import io.hydrion.util.Scheduler;
-import io.hydrion.util.io.Disk;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -28,17 +25,10 @@ import org.jspecify.annotations.Nullable;
  * ServerModule#load}. What is added must be thread-safe, and must not block unless that is said.
  */
 public interface ModuleContext {
-  /** Settings, clock, keys, memory budget, and the stream of key changes. */
+  /** Settings, clock, timers, disk, keys, memory budget, and the stream of key changes. */
   ServerContext server();
 
-  /** Encrypts, if the server's files are encrypted. */
-  Disk disk();
-
-  Scheduler timers();
-
   Replication replication();
-
-  Pause pause();
 
   /** Whether the server is loading its data. Until that ends, it may yet join a cluster. */
   boolean isLoading();

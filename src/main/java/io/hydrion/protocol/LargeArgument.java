@@ -9,15 +9,15 @@ import org.jspecify.annotations.Nullable;
  * An argument that has been received into a span of its own, which the store can adopt instead of
  * copying it. It is valid until its command has run.
  *
- * @param span has room for the head of a record before the argument
+ * @param span has space for the head of a record before the argument
  * @param offset where the argument begins in the span's buffer
  * @param bytes a view of the argument alone
  */
 public record LargeArgument(Span span, int offset, ByteBuffer bytes) {
-  /** Room after it, so that the end of its command needs no read of its own. */
+  /** Space after it, so that the end of its command needs no read of its own. */
   public static final int TAIL_BYTES = 64;
 
-  /** The most room before it, for the head and the key of its record. */
+  /** The most space before it, for the head and the key of its record. */
   private static final int HEAD_MAX = 1024;
 
   /**

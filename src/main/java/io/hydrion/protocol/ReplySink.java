@@ -26,7 +26,7 @@ public interface ReplySink {
   }
 
   /**
-   * Gets room to {@linkplain #collects collect} this many more bytes.
+   * Reserves memory to {@linkplain #collects collect} this many more bytes.
    *
    * @param isNewReply whether it has taken nothing of the running command's reply yet
    * @throws ReplyTooLargeException when there is none

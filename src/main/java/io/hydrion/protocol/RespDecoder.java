@@ -34,7 +34,7 @@ public final class RespDecoder {
 
   private static final int KEPT_OPEN_MAX = 1024;
 
-  /** Room after a large argument, for what arrives together with its end. */
+  /** Space after a large argument, for what arrives together with its end. */
   private static final int TRAILING_MAX = 256 * 1024;
 
   private long bulkLengthMax = 512L << 20;
@@ -180,7 +180,7 @@ public final class RespDecoder {
   }
 
   /**
-   * Whether the last call stopped before the end although the batch has room: after an inline
+   * Whether the last call stopped before the end although the batch has space: after an inline
    * command whose bytes may have to be restored.
    */
   public boolean endedEarly() {

@@ -28,7 +28,7 @@ public final class RespWriter {
   /** A buffer beyond this size is released after use. */
   private static final int KEPT_MAX = 1024 * 1024;
 
-  /** Room after a large value, so that the rest of its reply does not double the buffer. */
+  /** Space after a large value, so that the rest of its reply does not double the buffer. */
   private static final int TRAILING_BYTES = 2048;
 
   private static final byte[] NEWLINE = Bytes.of("\r\n");
@@ -56,7 +56,7 @@ public final class RespWriter {
   }
 
   /**
-   * @param limit how many bytes a large buffer may have, if the heap has room for them
+   * @param limit how many bytes a large buffer may have, if the heap has space for them
    */
   public RespWriter(LongSupplier limit) {
     this.limit = limit;
@@ -77,7 +77,7 @@ public final class RespWriter {
   /** As above, for a caller that writes by itself, and then calls {@link #finish}. */
   public static RespWriter pooled(long bytes) {
     RespWriter out = new RespWriter();
-    long padded = bytes + 32; // each element asks for room for the longest header
+    long padded = bytes + 32; // each element asks for space for the longest header
     if (padded > INITIAL) {
       byte[] array =
           padded > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTakeTight((int) padded);
@@ -229,7 +229,7 @@ public final class RespWriter {
   }
 
   /**
-   * Makes room for this many more bytes at once, instead of by doubling.
+   * Reserves space for this many more bytes at once, instead of by doubling.
    *
    * @throws ReplyTooLargeException when there is none
    */
@@ -242,13 +242,14 @@ public final class RespWriter {
     return 5L + Bytes.decimalLength(length) + length;
   }
 
-  /** Whether whole replies stay on the heap, so that a large one may find no room. */
+  /** Whether whole replies stay on the heap, so that a large one may find no memory. */
   public boolean collects() {
     return !muted && (sink == null || sink.collects());
   }
 
   /**
-   * Gets room for a reply of about this size, before a write removes what it is going to return.
+   * Reserves memory for a reply of about this size, before a write removes what it is going to
+   * return.
    *
    * @throws ReplyTooLargeException when there is none
    */
@@ -264,14 +265,14 @@ public final class RespWriter {
     defersOverflow = deferred;
   }
 
-  /** From now on, a reply that finds no room is cut short instead of throwing. */
+  /** From now on, a reply that finds no memory is cut short instead of throwing. */
   public void deferOverflow() {
     defersOverflow = true;
   }
 
   /**
    * Takes {@link #deferOverflow} back, for a write that replies before it changes anything. Throws
-   * as {@link #expect} does, if earlier replies have used up the room.
+   * as {@link #expect} does, if earlier replies have used up the space.
    */
   public void failOnOverflow() {
     defersOverflow = false;
@@ -591,7 +592,7 @@ public final class RespWriter {
       length = DoubleText.put(b, length + 1, value);
     } else {
       int body =
-          length + 5; // leaves room for "$", two digits and a line break; often one digit too many
+          length + 5; // leaves space for "$", two digits and a line break; often one digit too many
       int end = DoubleText.put(b, body, value);
       int n = end - body;
       int at = length;

@@ -286,7 +286,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
   @GuardedBy("this")
-  private boolean hasRoom() {
+  private boolean hasSpace() {
     return memory() - size <= Math.max(share.getAsLong(), burst + 2L * SPARE)
         && (diskLimit == 0
             || memory() - size - burst <= Math.max(limit, 2L * SPARE + UNACKNOWLEDGED_MAX));
@@ -304,15 +304,15 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private void dropSlowReaders() {
     long allowed = diskLimit > 0 ? diskLimit : limit;
-    boolean hasRoom = hasRoom();
+    boolean hasSpace = hasSpace();
     int before = positions.size();
-    dropReader(end - Math.max(size, hasRoom ? allowed : 0));
+    dropReader(end - Math.max(size, hasSpace ? allowed : 0));
     if (positions.size() < before) {
       LOG.warn(
           "A replica needs a full sync: {}.",
-          hasRoom
+          hasSpace
               ? "it is more than " + allowed + " bytes behind"
-              : "the backlog has no room for what it lacks");
+              : "the backlog has no space for what it lacks");
     }
   }
 

@@ -1,6 +1,6 @@
 package io.hydrion.replication;
 
-import io.hydrion.execution.Pause;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.time.Clock;
 import java.util.Optional;

@@ -7,6 +7,7 @@ import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.AdmissionControl;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.log.AppendLog;
@@ -63,7 +64,7 @@ public final class PrimaryLink implements Runnable {
     CONNECTED
   }
 
-  /** Keys that have been set aside, and are superseded by any copy with this replication id. */
+  /** Keys that have been quarantined, and are superseded by any copy with this replication id. */
   private record Fallback(Path file, String id) {}
 
   /**
@@ -181,8 +182,7 @@ public final class PrimaryLink implements Runnable {
   /** Ends the connection for good, and waits until no more of it will be applied. */
   void close() {
     isClosed = true;
-    ReplicationApplier applier = applying;
-    if (applier != null) {
+    if (applying instanceof ReplicationApplier applier) {
       applier.stop();
     }
     disconnect();
@@ -202,8 +202,7 @@ public final class PrimaryLink implements Runnable {
 
   /** Ends the current connection; the thread begins another one. */
   void disconnect() {
-    Network.Link current = link;
-    if (current != null) {
+    if (link instanceof Network.Link current) {
       current.close();
     }
   }
@@ -326,10 +325,11 @@ public final class PrimaryLink implements Runnable {
                 opened.close();
               }
             },
-            Addresses.text(opened.remoteAddress()),
-            Addresses.text(opened.localAddress()),
-            true,
-            false,
+            new SessionAddresses(
+                Addresses.text(opened.remoteAddress()),
+                Addresses.text(opened.localAddress()),
+                true,
+                false),
             clock.millis());
     made.selectDatabase(database());
     session = made;
@@ -356,11 +356,11 @@ public final class PrimaryLink implements Runnable {
                 .loading()
                 .loadInBackground(transfer.input(), copyBytes, this::receiveAuxField);
         stream = transfer.end(copy.rest());
-        replication.setAsideOwnData(handshake.hasOwnData(copy), () -> isClosed);
+        replication.quarantineOwnData(handshake.hasOwnData(copy), () -> isClosed);
         replication.replaceKeys(applier, copy, answer);
         primary.selectDatabase(copy.database());
         if (fallback != null && fallback.id.equals(answer.id())) {
-          replication.setAside().discard(fallback.file);
+          replication.quarantine().discard(fallback.file);
         }
         fallback = null;
         retryMillis = RETRY_MILLIS_MIN;

@@ -15,8 +15,8 @@ import io.hydrion.config.Settings;
 import io.hydrion.config.value.OutputBufferLimits.Limit;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -134,13 +134,11 @@ public final class Replicas {
   /** Called when a connection has ended. */
   public void forget(Session session) {
     waiting.remove(session);
-    Replica replica = bySession.remove(session);
-    if (replica != null) {
-      boolean hasRoom = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
-      if (replica.isOnline() && replica.port() > 0 && hasRoom) {
+    if (bySession.remove(session) instanceof Replica replica) {
+      boolean hasSpace = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
+      if (replica.isOnline() && replica.port() > 0 && hasSpace) {
         replica.leave(now());
-        Replica before = away.put(name(replica), replica);
-        if (before != null) {
+        if (away.put(name(replica), replica) instanceof Replica before) {
           before.free();
         }
       } else {
@@ -157,8 +155,7 @@ public final class Replicas {
 
   /** Called when a replica resumes or gets a full sync. */
   private void expireDisconnected(Replica back) {
-    Replica before = away.remove(name(back));
-    if (before != null) {
+    if (away.remove(name(back)) instanceof Replica before) {
       before.free();
     }
   }
@@ -394,8 +391,7 @@ public final class Replicas {
    * @param synced -1: unknown
    */
   public void acknowledge(Session session, long offset, long synced) {
-    Replica replica = bySession.get(session);
-    if (replica != null) {
+    if (bySession.get(session) instanceof Replica replica) {
       if (replica.acknowledge(offset, synced, now())) {
         LOG.info("Synchronization with replica {} succeeded", session.address());
       }

@@ -10,20 +10,18 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.persistence.lifecycle.Quarantine;
 import io.hydrion.persistence.lifecycle.RdbSaver;
-import io.hydrion.persistence.lifecycle.SetAsideFiles;
-import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.rdb.RdbFileWriter;
-import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
@@ -58,7 +56,7 @@ public final class Replication implements AutoCloseable {
   private final DatasetLoader loading;
   private final AppendLogService durability;
   private final RdbSaver rdbSaver;
-  private final SetAsideFiles setAside;
+  private final Quarantine quarantine;
   private final Sessions sessions;
   private final Supplier<Network> network;
   private final Disk disk;
@@ -95,27 +93,19 @@ public final class Replication implements AutoCloseable {
       ServerContext context,
       CommandExecutor executor,
       Transactions transactions,
-      DatasetLoader loading,
-      AppendLogService durability,
-      RdbSaver rdbSaver,
-      SnapshotService snapshots,
-      SetAsideFiles setAside,
-      Sessions sessions,
-      Scheduler timers,
-      Pause pause,
+      Persistence persistence,
       Supplier<Network> network,
-      Disk disk,
       Supplier<String> newId) {
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
-    this.loading = loading;
-    this.durability = durability;
-    this.rdbSaver = rdbSaver;
-    this.setAside = setAside;
-    this.sessions = sessions;
+    loading = persistence.loading();
+    durability = persistence.durability();
+    rdbSaver = persistence.rdbSaver();
+    quarantine = persistence.quarantine();
+    sessions = context.sessions();
     this.network = network;
-    this.disk = disk;
+    disk = context.disk();
     settings = context.settings();
     history =
         new ReplicationHistory(
@@ -124,14 +114,16 @@ public final class Replication implements AutoCloseable {
             context.budget(),
             newId,
             this::wakeReplicas,
-            () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
-    replicas = new Replicas(context, executor, snapshots, history);
-    ackTracker = new ReplicaAckTracker(settings, context.clock(), timers, replicas);
+            () ->
+                new BacklogSpill(
+                    context.disk(), () -> settings.resolve("temp-backlog-" + newId.get())));
+    replicas = new Replicas(context, executor, persistence.snapshots(), history);
+    ackTracker = new ReplicaAckTracker(settings, context.clock(), context.timers(), replicas);
     replicas.onAcknowledged(ackTracker::check);
-    snapshots.setReplicationOffset(this::place);
+    persistence.snapshots().setReplicationOffset(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
-    failover = new Failover(this, replicas, pause, context.clock());
-    timers.every(CHECK_MILLIS, this::check);
+    failover = new Failover(this, replicas, context.pause(), context.clock());
+    context.timers().every(CHECK_MILLIS, this::check);
     settings.addListener(this::updateServerFlags, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
   }
 
@@ -171,8 +163,8 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Where data goes that is about to be dropped, and may be the only copy. */
-  public SetAsideFiles setAside() {
-    return setAside;
+  public Quarantine quarantine() {
+    return quarantine;
   }
 
   ReplicationApplier newApplier(Session session) {
@@ -330,7 +322,7 @@ public final class Replication implements AutoCloseable {
     isSynced = false;
   }
 
-  /** Records whether the keys of slots are mere copies, which need not be set aside. */
+  /** Records whether the keys of slots are mere copies, which need not be quarantined. */
   public void setCopied(BitSet slots, boolean areCopies) {
     synchronized (copiedSlots) {
       if (areCopies) {
@@ -455,8 +447,7 @@ public final class Replication implements AutoCloseable {
 
   /** Schedules an acknowledgement, if the request came from the primary. */
   public void acknowledge(Session asking) {
-    PrimaryLink current = link;
-    if (current != null && asking.isPrimary()) {
+    if (link instanceof PrimaryLink current && asking.isPrimary()) {
       current.acknowledgeSoon();
     }
   }
@@ -494,10 +485,10 @@ public final class Replication implements AutoCloseable {
 
   /**
    * Called when the primary's keys did not fit beside this replica's. It drops its own for the next
-   * attempt if it is a cache that may evict any key, or a node that can set them aside.
+   * attempt if it is a cache that may evict any key, or a node that can quarantine them.
    *
    * @param isAborted checked repeatedly; if true, this fails
-   * @return the file in which they have been set aside; null: none
+   * @return the file in which they have been quarantined; null: none
    */
   @Nullable Path dropKeysForCopy(ReplicationApplier applier, BooleanSupplier isAborted)
       throws IOException {
@@ -505,10 +496,10 @@ public final class Replication implements AutoCloseable {
       return null;
     }
     boolean isCache = settings.get(MAXMEMORY) != 0 && settings.get(MAXMEMORY_POLICY).allKeys();
-    if (!isCache && !setAside.isStarted()) {
+    if (!isCache && !quarantine.isStarted()) {
       throw new IOException(
-          "There is no room for the primary's data beside this replica's. Add memory, or start the"
-              + " replica with an empty directory.");
+          "There is no memory for the primary's data beside this replica's. Add memory, or start"
+              + " the replica with an empty directory.");
     } else if (mayTakeOver.getAsBoolean()) {
       LOG.warn("This replica keeps its keys for as long as the cluster may count on them.");
       return null;
@@ -517,7 +508,7 @@ public final class Replication implements AutoCloseable {
     context.keyspace().slabs().purge(); // a snapshot needs buffers
     // Even if the primary has all of them: it may fail before the copy is complete.
     Path file = isCache || hasOnlyCopies() ? null : save(null, null, isAborted);
-    LOG.warn("There is no room for the primary's keys beside this replica's, which are dropped.");
+    LOG.warn("There is no memory for the primary's keys beside this replica's, which are dropped.");
     hasDroppedKeys = true;
     isSynced = false;
     replicas.disconnect();
@@ -526,19 +517,19 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Sets aside what the copy that has just been received may lack.
+   * Quarantines what the copy that has just been received may lack.
    *
    * @param isAborted checked repeatedly; if true, this fails
    */
-  void setAsideOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
+  void quarantineOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
     ReplicatedState.Surplus surplus =
-        setAside.isOn() && !hasOnlyCopies() ? replicatedState.surplus(isAborted) : null;
+        quarantine.isOn() && !hasOnlyCopies() ? replicatedState.surplus(isAborted) : null;
     if (hasOwnData || surplus != null) {
       Path unused = save(hasOwnData ? null : new BitSet(), surplus, isAborted);
     }
   }
 
-  /** See {@link SetAsideFiles#save}. */
+  /** See {@link Quarantine#save}. */
   private @Nullable Path save(
       @Nullable BitSet slots, ReplicatedState.@Nullable Surplus surplus, BooleanSupplier isAborted)
       throws IOException {
@@ -546,7 +537,7 @@ public final class Replication implements AutoCloseable {
     FutureTask<@Nullable Path> saving =
         new FutureTask<>(
             () ->
-                setAside.save(
+                quarantine.save(
                     "full-sync",
                     slots,
                     to -> {
@@ -555,13 +546,13 @@ public final class Replication implements AutoCloseable {
                       }
                     },
                     isAborted));
-    Thread.ofPlatform().daemon().name("hydrion-set-aside").start(saving);
+    Thread.ofPlatform().daemon().name("hydrion-quarantine").start(saving);
     while (!saving.isDone() && !isAborted.getAsBoolean()) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
     if (saving.state() != Future.State.SUCCESS) {
       throw new IOException(
-          "this node's data has not been set aside: "
+          "this node's data has not been quarantined: "
               + (saving.isDone() ? saving.exceptionNow() : "replication has been stopped"));
     }
     return saving.resultNow();

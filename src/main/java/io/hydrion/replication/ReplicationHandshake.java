@@ -9,7 +9,7 @@ import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
-import io.hydrion.persistence.lifecycle.SetAsideFiles;
+import io.hydrion.persistence.lifecycle.Quarantine;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.security.acl.NodeLogin;
 import io.hydrion.security.acl.Users;
@@ -76,8 +76,7 @@ final class ReplicationHandshake {
     long port =
         announced == 0 ? settings.get(Tls.peersUseTlsPort(settings) ? TLS_PORT : PORT) : announced;
     configure("listening-port", Long.toString(port));
-    String address = settings.getOrNull(REPLICA_ANNOUNCE_IP);
-    if (address != null) {
+    if (settings.getOrNull(REPLICA_ANNOUNCE_IP) instanceof String address) {
       configure("ip-address", address);
     }
     configure("capa", "eof", "capa", "psync2", "capa", "events");
@@ -125,8 +124,7 @@ final class ReplicationHandshake {
    * node has restarted with an old topology, and its former primary has other slots today.
    */
   private void checkNode() throws IOException {
-    Replication.NodePair expected = replication.nodes();
-    if (expected != null) {
+    if (replication.nodes() instanceof Replication.NodePair expected) {
       String reply =
           ask(
               "REPLCONF",
@@ -145,7 +143,7 @@ final class ReplicationHandshake {
     return mayHaveOwnData && (hasKeys() || copy.lacksFunctions());
   }
 
-  /** Whether the primary is known to have seen all changes of the keys that are set aside. */
+  /** Whether the primary is known to have seen all changes of the keys that are quarantined. */
   boolean includesKeys() {
     return !mayHaveOwnData;
   }
@@ -155,12 +153,12 @@ final class ReplicationHandshake {
   }
 
   private void compareKeys() throws IOException {
-    SetAsideFiles setAside = replication.setAside();
-    if (setAside.isBackingOff()) { // another copy would be in vain
-      throw new IOException("this node's data has not been set aside yet");
+    Quarantine quarantine = replication.quarantine();
+    if (quarantine.isBackingOff()) { // another copy would fail too
+      throw new IOException("this node's data has not been quarantined yet");
     }
     mayHaveOwnData =
-        setAside.isOn()
+        quarantine.isOn()
             && !replication.hasOnlyCopies()
             && (hasKeys() || replication.loading().hasFunctions())
             && !isIncluded();

@@ -80,8 +80,7 @@ public final class ReplicationHistory {
   }
 
   private void resize() {
-    Backlog current = backlog;
-    if (current != null) {
+    if (backlog instanceof Backlog current) {
       resize(current);
     }
   }
@@ -177,8 +176,7 @@ public final class ReplicationHistory {
   }
 
   private void close() {
-    Backlog current = backlog;
-    if (current != null) {
+    if (backlog instanceof Backlog current) {
       journal.remove(current);
       current.close();
       backlog = null;
@@ -249,16 +247,14 @@ public final class ReplicationHistory {
 
   /** Keeps no more than fits into memory: no replica will be served any more. */
   void leaveDisk() {
-    Backlog current = backlog;
-    if (current != null) {
+    if (backlog instanceof Backlog current) {
       current.close();
     }
   }
 
   /** Saves the backlog once the stream has stopped growing. */
   synchronized void save(BacklogFile file) {
-    Backlog current = backlog;
-    if (current != null) {
+    if (backlog instanceof Backlog current) {
       try {
         file.write(ids.id, current);
       } catch (IOException e) {

@@ -4,10 +4,11 @@ import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -39,7 +40,8 @@ final class CommandCaller {
   private final RespWriter out;
 
   /** The session that runs the commands. It uses the script's database and protocol. */
-  private final Session session = new Session(0, new NoOutput(), "", "", true, false, 0);
+  private final Session session =
+      new Session(0, new NoOutput(), new SessionAddresses("", "", true, false), 0);
 
   private byte[] bytes = new byte[256];
   private int[] offsets = new int[16];
@@ -74,7 +76,7 @@ final class CommandCaller {
     request = w.beginNested();
     session.impersonate(current.session);
     session.selectDatabase(current.session.database());
-    session.setNoTouch(current.session.isNoTouch());
+    session.modes().isNoTouch = current.session.modes().isNoTouch;
     session.cluster().setReadsFromReplicas(current.session.cluster().readsFromReplicas());
     session.setAsking(current.session.isAsking());
     session.cluster().setOnlySlot(current.onlySlot);
@@ -124,8 +126,7 @@ final class CommandCaller {
    * @return the value of its reply, which may be an error table
    */
   @Nullable Object call(@Nullable Object[] args) {
-    LuaTable wrong = take(args);
-    if (wrong != null) {
+    if (take(args) instanceof LuaTable wrong) {
       return wrong;
     }
     Worker w = worker;
@@ -133,8 +134,7 @@ final class CommandCaller {
     ScriptRun current = run;
     assert w != null && running != null && current != null;
     CommandSpec command = resolve(running, args.length);
-    String refusal = refuse(current, running, command, args.length);
-    if (refusal != null) {
+    if (refuse(current, running, command, args.length) instanceof String refusal) {
       context.telemetry().errors().count(refusal);
       if (command != null) {
         w.stats().rejected[command.id()]++;
@@ -144,7 +144,6 @@ final class CommandCaller {
     current.hasWritten |= running.command().has(CommandFlags.WRITE);
     out.clear();
     executor.runNested(w, running, out);
-
     repliedBytes += out.length();
     Object reply = replies.read(out.bytes(), out.length());
     out.clear(); // a large buffer can then hold the script's result

@@ -26,7 +26,7 @@ final class FunctionLoader {
    * exposes everything available to scripts.
    */
   /** Ten times as long as in Redis: a JVM that has just started is slow. */
-  private static final long LOAD_MS_MAX = 5000;
+  private static final long LOAD_MILLIS_MAX = 5000;
 
   private static final LuaString INDEX = LuaString.of("__index");
 
@@ -85,7 +85,7 @@ final class FunctionLoader {
     Map<String, Function> functions = new LinkedHashMap<>();
     registered = functions;
     lookFor(whileLoading);
-    Future<?> limit = isLimited ? timers.after(LOAD_MS_MAX, () -> end(functions)) : null;
+    Future<?> limit = isLimited ? timers.after(LOAD_MILLIS_MAX, () -> end(functions)) : null;
     try {
       Object unused = lua.run(main);
     } catch (LuaError e) {

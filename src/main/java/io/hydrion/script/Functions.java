@@ -70,8 +70,7 @@ public final class Functions {
     void add(Collection<FunctionLibrary> added) throws InvalidScriptException {
       List<FunctionLibrary> replaced = new ArrayList<>();
       for (FunctionLibrary library : added) {
-        FunctionLibrary old = remove(library.name());
-        if (old != null) {
+        if (remove(library.name()) instanceof FunctionLibrary old) {
           replaced.add(old);
         }
       }

@@ -106,7 +106,6 @@ final class LuaHost {
     caller.begin(run);
     run.setHost(this);
     try {
-
       LuaTable names = arguments(request, HEAD, HEAD + keys);
       Object result =
           LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
@@ -132,7 +131,7 @@ final class LuaHost {
         throw e;
       }
       out.truncate(length);
-      out.error("OOM the script has run, but 'work-memory' has no room for its reply.");
+      out.error("OOM the script has run, but 'work-memory' has too little left for its reply.");
     }
   }
 

@@ -109,8 +109,7 @@ final class RedisLibrary {
   }
 
   private Object mayCall(@Nullable Object[] args) {
-    LuaTable wrong = caller.take(args);
-    if (wrong != null) {
+    if (caller.take(args) instanceof LuaTable wrong) {
       throw ScriptErrors.raise(wrong);
     }
     Boolean isAllowed = caller.isAllowed(args);

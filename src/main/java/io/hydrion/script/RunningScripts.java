@@ -3,7 +3,7 @@ package io.hydrion.script;
 import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
 
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Scheduler;
 import java.util.Comparator;
@@ -32,10 +32,10 @@ final class RunningScripts {
   private static final String NO_MEMORY = "not enough memory";
 
   private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
-  private static final long LOOK_MS = 20;
+  private static final long LOOK_MILLIS = 20;
 
   /** How long shutdown waits for scripts that have performed writes. */
-  private static final long CLOSE_MS = 1000;
+  private static final long CLOSE_MILLIS = 1000;
 
   private final ServerContext context;
   private final Scheduler timers;
@@ -44,9 +44,9 @@ final class RunningScripts {
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
 
-  RunningScripts(ServerContext context, Scheduler timers) {
+  RunningScripts(ServerContext context) {
+    timers = context.timers();
     this.context = context;
-    this.timers = timers;
   }
 
   void begin(ScriptRun run) {
@@ -69,7 +69,7 @@ final class RunningScripts {
 
   private void scheduleWatchdog() {
     if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
-      Future<?> unused = timers.after(LOOK_MS, this::runWatchdog);
+      Future<?> unused = timers.after(LOOK_MILLIS, this::runWatchdog);
     }
   }
 
@@ -87,7 +87,7 @@ final class RunningScripts {
    * at once.
    */
   private void stopIfHeapIsExhausted() {
-    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MS).toList();
+    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MILLIS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
       // A script that fills a cache with keys evicts as it goes, and must not stop half-way.
       boolean isStoreAtFault =
@@ -100,9 +100,9 @@ final class RunningScripts {
 
   /** Starts or stops refusing other commands, depending on whether a script has run too long. */
   private synchronized void findSlow() {
-    long thresholdMs = context.settings().get(BUSY_REPLY_THRESHOLD);
+    long thresholdMillis = context.settings().get(BUSY_REPLY_THRESHOLD);
     ScriptRun oldest = oldest();
-    boolean isSlow = oldest != null && thresholdMs > 0 && millis(oldest) >= thresholdMs;
+    boolean isSlow = oldest != null && thresholdMillis > 0 && millis(oldest) >= thresholdMillis;
     ScriptRun found = isSlow ? oldest : null;
     if (found == slow) {
       return;
@@ -172,7 +172,7 @@ final class RunningScripts {
   void close() {
     isClosed = true;
     running.stream().filter(run -> !run.hasWritten).forEach(run -> run.kill(KILLED));
-    awaitEnd(CLOSE_MS);
+    awaitEnd(CLOSE_MILLIS);
     running.forEach(run -> run.kill(KILLED));
   }
 }

@@ -83,8 +83,7 @@ final class Sandbox {
   static void protect(LuaState lua, LuaTable globals) {
     rejectUnknown(lua, globals);
     protect(globals);
-    LuaTable strings = lua.stringMetatable();
-    if (strings != null) {
+    if (lua.stringMetatable() instanceof LuaTable strings) {
       protect(strings);
     }
   }
@@ -117,8 +116,7 @@ final class Sandbox {
         protect(inner);
       }
     }
-    LuaTable metatable = table.metatable();
-    if (metatable != null) {
+    if (table.metatable() instanceof LuaTable metatable) {
       protect(metatable);
     }
   }

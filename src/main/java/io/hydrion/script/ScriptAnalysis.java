@@ -239,8 +239,7 @@ final class ScriptAnalysis {
 
   /** For {@link FunctionCost#iterated}. */
   private Object iterated(Expression table, AbstractValue value) {
-    Variable variable = ownTable(table);
-    if (variable != null) {
+    if (ownTable(table) instanceof Variable variable) {
       return variable;
     }
     boolean isNoOther = value == Kind.NEW_TABLE || value == Kind.KEYS || value == Kind.ARGV;

@@ -83,8 +83,8 @@ final class ScriptCache {
       script.isTransient = !forGood;
       script.lastUse = ++uses;
       if (!forGood) {
-        long room = share(EVALUATED_SHARE) - script.chunk.bytes();
-        while (evaluated >= EVALUATED_MAX || (evaluated > 0 && evaluatedBytes > room)) {
+        long space = share(EVALUATED_SHARE) - script.chunk.bytes();
+        while (evaluated >= EVALUATED_MAX || (evaluated > 0 && evaluatedBytes > space)) {
           evictOne();
         }
         countEvaluated(script, 1);

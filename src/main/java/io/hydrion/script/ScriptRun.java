@@ -30,11 +30,12 @@ final class ScriptRun {
   /** Whether commands that need memory are refused, because there was none left at the start. */
   final boolean lacksMemory;
 
-  /** The database that was last checked for room. */
+  /** The database that was last checked for space. */
   int admittedDatabase;
 
   /**
-   * The slot that the script is bound to, as in {@link io.hydrion.execution.session.ClusterState#onlySlot}.
+   * The slot that the script is bound to, as in {@link
+   * io.hydrion.execution.session.ClusterState#onlySlot}.
    */
   final int onlySlot;
 
@@ -81,8 +82,7 @@ final class ScriptRun {
   /** Sets the host that runs the script. The script may already have been killed. */
   void setHost(LuaHost value) {
     host = value;
-    String error = killError;
-    if (error != null) {
+    if (killError instanceof String error) {
       value.kill(this, error);
     }
   }
@@ -94,8 +94,7 @@ final class ScriptRun {
   /** Kills the script after its current step. */
   void kill(String error) {
     killError = error;
-    LuaHost current = host;
-    if (current != null) {
+    if (host instanceof LuaHost current) {
       current.kill(this, error);
     }
   }

@@ -5,9 +5,9 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.NoMemoryException;
@@ -19,7 +19,6 @@ import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.script.lua.LuaMemory;
 import io.hydrion.script.lua.stdlib.Rand48;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Scheduler;
 import java.util.Deque;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -49,15 +48,14 @@ public final class Scripts {
   private final Functions functions;
   private volatile Deque<LuaHost> idle = new ConcurrentLinkedDeque<>();
 
-  public Scripts(
-      ServerContext context, CommandExecutor executor, Eviction eviction, Scheduler timers) {
+  public Scripts(ServerContext context, CommandExecutor executor, Eviction eviction) {
     this.context = context;
     memory = new LuaMemory(context.budget().work());
     this.executor = executor;
     this.eviction = eviction;
     cache = new ScriptCache(context.commands(), context.budget()::limit);
-    running = new RunningScripts(context, timers);
-    functions = new Functions(this, timers);
+    running = new RunningScripts(context);
+    functions = new Functions(this, context.timers());
     context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
     context.budget().register(Part.LUA, functions::keptBytes);
   }

@@ -4,6 +4,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.PendingReplies;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.OwnedBytes;
 import io.hydrion.memory.Span;
@@ -64,7 +65,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private static final int ARRAY_MAX = Integer.MAX_VALUE - 128;
 
-  /** Room after a large value, for the rest of its reply. */
+  /** Space after a large value, for the rest of its reply. */
   private static final int TRAILING_BYTES = 120;
 
   private final Backend backend;
@@ -107,7 +108,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
     /**
      * Whether its replies may have what writes have removed. They may then reach twice their limit:
-     * an estimate may be low, and refusals need room, too.
+     * an estimate may be low, and refusals need space, too.
      */
     boolean removes;
 
@@ -143,15 +144,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     this.executor = executor;
     this.user = user;
     durability = backend.durability();
-
     session =
         new Session(
             backend.context().sessions().nextId(),
             this,
-            address,
-            localAddress,
-            isLocal,
-            false,
+            new SessionAddresses(address, localAddress, isLocal, false),
             backend.context().clock().millis());
     session.setAuthenticated(true);
     backend.context().sessions().add(session);
@@ -219,7 +216,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Runs the commands of a call; false when they have to wait, or their turn is over. */
   private boolean run(Call call) {
-
     hasLackedMemory = false;
     RespWriter out = worker.out();
     out.clear();
@@ -369,7 +365,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     }
   }
 
-  /** Moves a call's replies to an array of this length; closes a limited client without room. */
+  /** Moves a call's replies to an array of this length; closes a limited client without memory. */
   private boolean resize(Call call, int length) {
     byte[] array = BufferPool.reuse(length);
     if (array == null) {
@@ -385,7 +381,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
-
     if (repliesBytes > 0) {
       repliesBytes = 0;
       backend.context().clientMemory().update(session); // or it would pass for a slow reader
@@ -466,7 +461,6 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
         () -> {
           Call call = calls.peek();
           if (isHalted && call != null) {
-
             takeServed(call);
             isHalted = false;
             if (session.resume() && call.at < call.length) {

@@ -118,7 +118,7 @@ public abstract class AggregateValue implements Value {
    * Copies all elements of this value, which is linked.
    *
    * @param to a value under construction
-   * @throws NoMemoryException when there is no room; everything copied has been freed then
+   * @throws NoMemoryException when there is no memory; everything copied has been freed then
    */
   public abstract void copyTo(OverflowBlocks to);
 
@@ -142,7 +142,7 @@ public abstract class AggregateValue implements Value {
   /**
    * Turns the record, which is packed or missing, into the root of completed blocks.
    *
-   * @throws NoMemoryException when there is no room; the caller must then free the blocks
+   * @throws NoMemoryException when there is no memory; the caller must then free the blocks
    */
   protected void link(OverflowBlocks built) {
     resize(Encoding.LINKED, rootBytes());

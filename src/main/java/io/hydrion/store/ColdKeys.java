@@ -422,19 +422,24 @@ public final class ColdKeys {
     int done = 0;
     for (int i = 0; i < sample.size() && done < wanted; i++) {
       Candidate best = sample.get(i);
-      done += partition.findAgain(entry, best.slot, best.element) && demote(entry, how) ? 1 : 0;
+      done +=
+          partition.scanner().findAgain(entry, best.slot, best.element) && demote(entry, how)
+              ? 1
+              : 0;
     }
     return done > 0;
   }
 
   /** Visits some candidates, which the visitor may change. */
-  private void forSample(Engine engine, int count, Entry entry, Partition.Visitor visitor) {
+  private void forSample(Engine engine, int count, Entry entry, PartitionScanner.Visitor visitor) {
     IntArrayList slots = new IntArrayList();
     LongArrayList elements = new LongArrayList();
     KeyIndex index = candidates(engine);
     index.sample(Math.min(count, demotable(engine)), slots, elements);
     for (int i = 0; i < elements.size(); i++) {
-      if (partition.findAgain(entry, shard.firstSlot() + slots.getInt(i), elements.getLong(i))) {
+      if (partition
+          .scanner()
+          .findAgain(entry, shard.firstSlot() + slots.getInt(i), elements.getLong(i))) {
         visitor.visit(entry);
       }
     }
@@ -538,7 +543,7 @@ public final class ColdKeys {
     isMoving = true;
     try {
       if (keepsKey) {
-        partition.storeCopy(entry, partition, stub, entry.access());
+        partition.copier().storeCopy(entry, partition, stub, entry.access());
       } else {
         partition.delete(entry);
         countAbsent(stub, 1);
@@ -638,9 +643,9 @@ public final class ColdKeys {
     isMoving = true;
     try {
       if (from == partition) {
-        partition.storeCopy(entry, from, record, access);
+        partition.copier().storeCopy(entry, from, record, access);
       } else {
-        partition.storeMoved(entry, from, record);
+        partition.copier().storeMoved(entry, from, record);
         entry.setAccess(access);
       }
     } finally {

@@ -71,7 +71,6 @@ public final class ColdRecord {
             : Bytes.EMPTY;
     boolean pays = tries && HEAD + compressed.length <= len - len / 8;
     int length = HEAD + (pays ? compressed.length : len);
-
     byte[] body = allocate(length);
     body[0] = (byte) entry.encoding().id();
     body[CODEC] = (byte) (pays ? codec : Compression.NONE).ordinal();
@@ -101,7 +100,7 @@ public final class ColdRecord {
       byte[] body = flatBody(entry, codec);
       if (staysCompressed(body, 0)) {
         Entry compressed = copy(entry, Encoding.COMPRESSED, ByteBuffer.wrap(body), 0, body.length);
-        partition.storeCopy(entry, partition, compressed, entry.access());
+        partition.copier().storeCopy(entry, partition, compressed, entry.access());
       }
     }
   }

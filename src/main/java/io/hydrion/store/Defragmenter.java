@@ -15,7 +15,7 @@ public final class Defragmenter {
   /** The work of a step of about 0.2 ms. */
   public static final int STEP_WORK = 4096;
 
-  private static final long LOCK_TIMEOUT_NS = 200_000;
+  private static final long LOCK_TIMEOUT_NANOS = 200_000;
 
   /** What a step has found. */
   public enum Progress {
@@ -68,7 +68,7 @@ public final class Defragmenter {
   /** Does about this much work in one shard; see {@link #STEP_WORK}. */
   public synchronized Progress step(int work) {
     Shard shard = keyspace.shard(shardIndex);
-    if (!shard.tryLock(LOCK_TIMEOUT_NS)) {
+    if (!shard.tryLock(LOCK_TIMEOUT_NANOS)) {
       return Progress.BLOCKED;
     }
     try {

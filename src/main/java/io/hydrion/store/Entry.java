@@ -450,7 +450,9 @@ public final class Entry {
     Buffers.putLong(chunk, base, header);
   }
 
-  /** Changes the value's length, type and encoding in place; the header must have room for them. */
+  /**
+   * Changes the value's length, type and encoding in place; the header must have space for them.
+   */
   void reshape(int typeAndEncoding, int n) {
     header = header & ~0xffL | typeAndEncoding & 0xffL;
     if (isWide(header)) {

@@ -62,7 +62,7 @@ final class ExpiryIndex {
   /**
    * Adds an element that is not present yet.
    *
-   * @throws NoMemoryException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no memory for it; nothing has changed then
    */
   void add(Arena arena, int toSlot, long element, long at) {
     KeyIndex to = index;

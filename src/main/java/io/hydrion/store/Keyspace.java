@@ -326,8 +326,7 @@ public final class Keyspace {
   public long[] sizes(int database, ValueType type) {
     long[] sums = new long[SizeHistogram.BINS - 1];
     for (Shard shard : shards) {
-      Partition partition = shard.partition(database);
-      if (partition != null) {
+      if (shard.partition(database) instanceof Partition partition) {
         partition.sizes().addTo(sums, type);
       }
     }

@@ -29,7 +29,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     REJECTED_WRITES
   }
 
-  /** How far room has been made for the latest writes. */
+  /** How far memory has been reclaimed for the latest writes. */
   private enum Writes {
     NEW,
     SETTLING,
@@ -183,7 +183,7 @@ public final class NamedStore implements EvictionPolicy.Store {
         : !isWithinLimit();
   }
 
-  /** The error for writes if it has no room and cannot make any; else null. */
+  /** The error for writes if it has no memory and cannot make any; else null. */
   public @Nullable String refusal() {
     if (isTiered() && !isWithinLimit()) {
       if (tierFailure() instanceof TierException failure) {
@@ -226,7 +226,7 @@ public final class NamedStore implements EvictionPolicy.Store {
             || (isTiered() && !canHold(neededDisk() / 2)));
   }
 
-  /** Whether it has twice its memory, and cannot make room. */
+  /** Whether it has twice its memory, and cannot reclaim any. */
   public boolean isStalled() {
     return isLimited() && memory() / 2 > options().maxmemory() && refusal() != null;
   }
@@ -269,7 +269,7 @@ public final class NamedStore implements EvictionPolicy.Store {
     return sumCold(cold -> cold.diskBytes() - cold.copyBytes()) - freeMemory;
   }
 
-  /** Down to what background work moves values to disk, so that event loops have room to spare. */
+  /** Down to what background work moves values to disk, so that event loops have space to spare. */
   public long memoryTarget() {
     long limit = options().maxmemory();
     return limit - limit / 64;
@@ -292,10 +292,10 @@ public final class NamedStore implements EvictionPolicy.Store {
     return !isTiered() || writes.get() != Writes.SETTLED;
   }
 
-  /** Runs what makes room, and then forgets the writes that had happened before, if it has. */
-  public void settleWrites(Runnable makingRoom) {
+  /** Runs what reclaims memory, and then forgets the writes that had happened before, if it has. */
+  public void settleWrites(Runnable reclaim) {
     writes.compareAndSet(Writes.NEW, Writes.SETTLING);
-    makingRoom.run();
+    reclaim.run();
     if (!isFull()) {
       writes.compareAndSet(Writes.SETTLING, Writes.SETTLED);
     }

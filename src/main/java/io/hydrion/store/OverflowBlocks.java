@@ -121,11 +121,10 @@ public final class OverflowBlocks {
   /**
    * Returns the address of a block of at least this many bytes.
    *
-   * @throws NoMemoryException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no memory for it; nothing has changed then
    */
   public int allocate(int bytes) {
     int address = arena.allocate(bytes);
-
     if (!isOwn()) {
       putInt(BYTES, getInt(BYTES) + Arena.blockBytes(bytes));
     }

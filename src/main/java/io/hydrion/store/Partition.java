@@ -9,25 +9,17 @@ import io.hydrion.store.arena.DedicatedArenas;
 import io.hydrion.store.arena.DefragStep;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
-import io.hydrion.store.tier.TierKey;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
-import it.unimi.dsi.fastutil.ints.IntArrayList;
-import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.function.BiConsumer;
-import java.util.function.BooleanSupplier;
-import java.util.function.LongConsumer;
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of one database whose slots belong to one shard. Guarded by the shard's lock: every
  * method that looks up or changes a key asserts that it is held. Statistics may be read without it.
- *
- * <p>This class is long because records, index, deadlines and counts have to change together.
  */
 public final class Partition {
   /** The expiry of a key that does not expire. */
@@ -38,11 +30,6 @@ public final class Partition {
 
   /** The minimum size of a large value, which takes some milliseconds to encode. */
   private static final int LARGE = 512 * 1024;
-
-  /** A random key is drawn from at least this many, if there are that many. */
-  private static final int RANDOM_SAMPLE = 16;
-
-  private static final int KEYS_PER_DISK_BUCKET = 8;
 
   private final Shard shard;
 
@@ -69,6 +56,9 @@ public final class Partition {
   /** The hashes that have fields with an expiry. */
   private ExpiryIndex fieldExpiries;
 
+  private final PartitionScanner scanner;
+  private final PartitionCopier copier = new PartitionCopier(this);
+
   private int size;
   private long memory;
 
@@ -84,10 +74,6 @@ public final class Partition {
   /** The slots that have had a linked value since they were last empty. */
   private final BitSet linkedSlots = new BitSet();
 
-  // Scratch space for samples.
-  private final IntArrayList sampledSlots = new IntArrayList();
-  private final LongArrayList sampled = new LongArrayList();
-
   /**
    * @param seed the secret seed of hashes within values
    */
@@ -100,6 +86,22 @@ public final class Partition {
     keys = new KeyIndex(arena, slots);
     expiries = new ExpiryIndex(slots);
     fieldExpiries = new ExpiryIndex(slots);
+    scanner = new PartitionScanner(this, slots);
+  }
+
+  /** Scans, samples and expires its keys. */
+  public PartitionScanner scanner() {
+    return scanner;
+  }
+
+  /** Gives its keys the values of others. */
+  public PartitionCopier copier() {
+    return copier;
+  }
+
+  /** The keys that expire, or the hashes with fields that do. */
+  ExpiryIndex expiries(boolean ofFields) {
+    return ofFields ? fieldExpiries : expiries;
   }
 
   /** The number of keys, including expired ones that have not been removed yet. */
@@ -194,7 +196,7 @@ public final class Partition {
     return memory;
   }
 
-  private void addMemory(long delta) {
+  void addMemory(long delta) {
     memory += delta;
     shard.addMemory(delta);
   }
@@ -286,7 +288,7 @@ public final class Partition {
     objects.recount(entry.handle());
   }
 
-  private void takeObject(Entry entry) {
+  void takeObject(Entry entry) {
     objects.remove(entry.handle());
     Buffers.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);
   }
@@ -437,7 +439,7 @@ public final class Partition {
     store(entry, ValueType.STRING, Encoding.RAW, n, expireAt, NEVER, access, keep, contentType);
   }
 
-  private void store(
+  void store(
       Entry entry,
       ValueType type,
       Encoding encoding,
@@ -538,7 +540,6 @@ public final class Partition {
       if (releases) {
         releaseOverflow(entry);
       }
-
       entry.reshape(layout, n);
       arena.wipe(entry.address, bytes, oldBytes);
       if (expireAt != NEVER) {
@@ -616,7 +617,6 @@ public final class Partition {
     if (address == 0) {
       address = arena.allocate(bytes);
     }
-
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
     }
@@ -682,8 +682,7 @@ public final class Partition {
   }
 
   /** Stores a record with the layout of another one, or of itself. */
-  private void storeLike(
-      Entry to, Entry from, long expireAt, long fieldsAt, int access, boolean keep) {
+  void storeLike(Entry to, Entry from, long expireAt, long fieldsAt, int access, boolean keep) {
     byte[] contentType = from.contentType();
     store(
         to,
@@ -854,8 +853,6 @@ public final class Partition {
     load(entry, entry.slot, moved);
   }
 
-  // ---- scans and samples
-
   /** Points the entry at the record of an index element of a slot. */
   Entry load(Entry entry, int slot, long element) {
     int address = KeyIndex.address(element);
@@ -869,347 +866,12 @@ public final class Partition {
     entry.position = keys.positionOf(slot & slotMask, element);
   }
 
-  /**
-   * Receives each key of a scan; must not change the partition. A record may not {@linkplain
-   * #withValue have its value}, nor be in the partition.
-   */
-  @FunctionalInterface
-  public interface Visitor {
-    void visit(Entry entry);
-  }
-
-  /**
-   * Passes all keys of a slot whose home is the bucket at the cursor to the visitor, and returns
-   * the next cursor; 0 at the end.
-   */
-  public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
-    return scanBucket(slot, cursor, element -> visitor.visit(load(entry, slot, element)), visitor);
-  }
-
-  private long scanBucket(int slot, long cursor, LongConsumer visiting, Visitor visitor) {
-    assert shard.isHeld();
-    int local = slot & slotMask;
-    if (!(cold instanceof ColdKeys disk) || disk.absent(slot) == 0) {
-      return keys.scan(local, cursor, visiting);
-    }
-    // A bucket is a range of hashes, the same in memory and on disk, so no key slips between them.
-    int buckets = Math.max(1, Math.max(disk.absent(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
-    int mask = Integer.highestOneBit(buckets) - 1;
-    long from = Integer.toUnsignedLong(Integer.reverse((int) cursor & mask));
-    keys.scan(local, cursor, mask, visiting);
-    disk.scanAbsent(slot, from, from + TierKey.ORDERS / (mask + 1), stub -> visit(visitor, stub));
-    return KeyIndex.next(cursor, mask);
-  }
-
-  /**
-   * As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile, and it
-   * goes on with further buckets as long as more are wanted.
-   */
-  public long scanOnce(
-      int slot, long cursor, Entry entry, Visitor visitor, BooleanSupplier wantsMore) {
-    Visitor once =
-        each -> {
-          if (!KeyIndex.isBefore(each.hash, cursor)) {
-            visitor.visit(each);
-          }
-        };
-    LongConsumer visiting = element -> once.visit(load(entry, slot, element));
-    long next = cursor;
-    do {
-      next = scanBucket(slot, next, visiting, once);
-    } while (next != 0 && wantsMore.getAsBoolean());
-    return next;
-  }
-
-  /** The access bits of a key that a scan has passed, which may be only on disk. */
-  public int accessOf(Entry entry) {
-    return entry.isCold()
-            && !findInMemory(
-                new Entry()
-                    .key(
-                        entry.keyBytes(), entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
-        ? requireNonNull(cold).readAccess(entry)
-        : entry.access();
-  }
-
-  private static boolean visit(Visitor visitor, Entry entry) {
-    visitor.visit(entry);
-    return true;
-  }
-
-  /**
-   * Passes records of a slot that a snapshot has not taken yet to it: those of the bucket at the
-   * cursor, and of further ones as long as more are wanted. Returns the next cursor; 0 at the end.
-   */
-  public long captureSome(
-      int snapshot, int slot, long cursor, Entry entry, BooleanSupplier wantsMore) {
-    assert shard.isHeld();
-    LongConsumer showing =
-        element -> {
-          load(entry, slot, element);
-          shard.captureForSnapshot(snapshot, this, entry);
-        };
-    long next = cursor;
-    do {
-      next = keys.scan(slot & slotMask, next, showing);
-    } while (next != 0 && wantsMore.getAsBoolean());
-    entry.clear();
-    return next;
-  }
-
-  /** Passes all keys of a slot to the visitor. */
-  public void forEach(int slot, Entry entry, Visitor visitor) {
-    assert shard.isHeld();
-    keys.forEach(slot & slotMask, element -> visitor.visit(load(entry, slot, element)));
-    if (cold instanceof ColdKeys disk && disk.absent(slot) > 0) {
-      disk.scanAbsent(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
-    }
+  static int slotsOf(int shards) {
+    return Slots.COUNT / shards;
   }
 
   /** The number of keys in a slot. */
   public int slotSize(int slot) {
     return keys.size(slot & slotMask) + (cold instanceof ColdKeys disk ? disk.absent(slot) : 0);
-  }
-
-  /**
-   * Points the entry at a random key, with roughly equal probability, as a {@link Visitor} sees it.
-   *
-   * @return false when there is none
-   */
-  public boolean random(Entry entry, RandomGenerator random) {
-    if (cold instanceof ColdKeys disk && disk.absent() > 0 && random.nextInt(size()) >= size) {
-      disk.random(entry, random);
-      return true;
-    }
-    return random(entry, random, false);
-  }
-
-  /**
-   * Points the entry at a random key in memory, with roughly equal probability.
-   *
-   * @param volatileOnly whether only keys with an expiry are wanted
-   * @return false when there is none
-   */
-  public boolean random(Entry entry, RandomGenerator random, boolean volatileOnly) {
-    assert shard.isHeld();
-    if ((volatileOnly ? expiries.size() : size) == 0) {
-      return false;
-    }
-    KeyIndex index = volatileOnly ? expiries.index() : keys;
-    // A run of slots from a random one on, long enough that the size of single slots matters
-    // little.
-    int local = random.nextInt(slotMask + 1);
-    int seen = 0;
-    for (int i = 0; i <= slotMask && seen < RANDOM_SAMPLE; i++) {
-      seen += index.size(local + i & slotMask);
-    }
-    int rank = random.nextInt(seen);
-    while (rank >= index.size(local)) {
-      rank -= index.size(local);
-      local = local + 1 & slotMask;
-    }
-    loadWithPosition(entry, shard.firstSlot() + local, index.random(local, random));
-    return true;
-  }
-
-  /**
-   * Passes about this many keys to the visitor. Successive calls go through all keys in the order
-   * of their hashes, so each is sampled equally often, however unevenly the slots are filled.
-   *
-   * @param volatileOnly whether only keys with an expiry are wanted
-   */
-  public void sample(int count, boolean volatileOnly, Entry entry, Visitor visitor) {
-    assert shard.isHeld();
-    int available = volatileOnly ? expiries.size() : size;
-    if (available == 0) {
-      return;
-    }
-    sampledSlots.clear();
-    sampled.clear();
-    (volatileOnly ? expiries.index() : keys)
-        .sample(Math.min(count, available), sampledSlots, sampled);
-    for (int i = 0; i < sampled.size(); i++) {
-      int address = KeyIndex.address(sampled.getLong(i));
-      entry.position +=
-          arena
-              .chunk(address)
-              .get(arena.offset(address)); // only so that the waits for memory overlap
-    }
-    for (int i = 0; i < sampled.size(); i++) {
-      load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
-      visitor.visit(entry);
-    }
-  }
-
-  /** Points the entry at a record that was seen earlier; false when it is gone or has moved. */
-  public boolean findAgain(Entry entry, int slot, long element) {
-    assert shard.isHeld();
-    entry.position = keys.positionOf(slot & slotMask, element);
-    if (entry.position >= 0) {
-      load(entry, slot, element);
-    }
-    return entry.position >= 0;
-  }
-
-  /** Receives each expired key before the partition removes it. */
-  @FunctionalInterface
-  public interface ExpiryVisitor {
-    void expired(Entry entry);
-  }
-
-  /**
-   * Removes expired keys, continuing where the last call stopped, until all slots or about {@code
-   * keysMax} keys have been scanned.
-   *
-   * @return how many keys were scanned; fewer than {@code keysMax} when all slots have been
-   */
-  public int expireDue(long now, int keysMax, Entry entry, ExpiryVisitor visitor) {
-    assert shard.isHeld();
-    return expiries.walk(
-        now,
-        keysMax,
-        element -> {
-          load(entry, shard.firstSlot(), element);
-          return entry.expireAt();
-        },
-        (local, element) -> {
-          loadWithPosition(entry, shard.firstSlot() + local, element);
-          visitor.expired(entry);
-          delete(entry);
-          return 1;
-        });
-  }
-
-  /** Receives hashes with expired fields, and removes some of these. */
-  @FunctionalInterface
-  public interface FieldExpiryVisitor {
-    /** Returns about how many fields it has scanned. The key's bytes are not in the arena. */
-    int fieldsExpired(Entry entry);
-  }
-
-  /**
-   * Passes hashes with expired fields to the visitor, continuing where the last call stopped, until
-   * all slots or about {@code most} hashes and fields have been scanned.
-   *
-   * @return how many were scanned; fewer than {@code most} when all slots have been
-   */
-  public int expireFieldsDue(long now, int most, Entry entry, FieldExpiryVisitor visitor) {
-    assert shard.isHeld();
-    return fieldExpiries.walk(
-        now,
-        most,
-        element -> {
-          load(entry, shard.firstSlot(), element);
-          return entry.fieldsExpireAt();
-        },
-        (local, element) -> {
-          int slot = shard.firstSlot() + local;
-          load(entry, slot, element);
-          byte[] key = entry.copyKey();
-          boolean found = find(entry.key(key, 0, key.length, slot, entry.hash()));
-          assert found;
-          int looked = visitor.fieldsExpired(entry);
-          if (find(entry) && entry.hasFieldExpiry()) { // it may not have reached the end
-            fieldExpiries.lowerDeadline(local, entry.fieldsExpireAt());
-          }
-          return looked;
-        });
-  }
-
-  static int slotsOf(int shards) {
-    return Slots.COUNT / shards;
-  }
-
-  /**
-   * Copies the value and expiry of a record to the entry's key, with {@code access} as its access
-   * bits. The record may be in another partition, whose lock is then held too.
-   */
-  public void storeCopy(Entry to, Partition fromPartition, Entry from, int access) {
-    mayHaveConsumers |= fromPartition.mayHaveConsumers && from.type() == ValueType.STREAM;
-    if (from.isObject()) {
-      storeObject(to, fromPartition.object(from).copy(), from.expireAt(), access);
-      to.setAccess(access);
-      return;
-    }
-    if (!from.isLinked()) {
-      ByteBuffer value = from.chunk;
-      int offset = from.valueOffset;
-      int n = from.valueLength;
-      storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), access, false);
-      Buffers.copy(value, offset, to.chunk, to.valueOffset, n);
-      to.setAccess(access);
-      if (!to.isString()) {
-        sizes.change(to.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, to));
-      } else if (!to.isPlain()) {
-        sizes.change(ValueType.STRING, n, ColdRecord.size(to));
-      }
-      setNewer(to, from.isNewer());
-      return;
-    }
-    AggregateValue value = AggregateValue.of(fromPartition, from);
-    OverflowBlocks built = new OverflowBlocks(this, to);
-    built.build(this, value.overflow.isOwn() ? newArena() : arena, value.rootBytes());
-    value.copyTo(built);
-    try {
-      int n = value.rootBytes();
-      long fieldsAt = from.fieldsExpireAt();
-      store(
-          to,
-          from.type(),
-          Encoding.LINKED,
-          n,
-          from.expireAt(),
-          fieldsAt,
-          access,
-          false,
-          Bytes.EMPTY);
-    } catch (NoMemoryException full) {
-      value.freeBuilt(built);
-      throw full;
-    }
-    putRoot(to, built.root(), built.isOwn() ? built.arena() : null);
-    to.setAccess(access);
-    setNewer(to, from.isNewer());
-  }
-
-  /**
-   * As {@link #storeCopy}, for a record that is deleted next: large values are transferred instead
-   * of copied.
-   */
-  public void storeMoved(Entry to, Partition fromPartition, Entry from) {
-    mayHaveConsumers |= fromPartition.mayHaveConsumers && from.type() == ValueType.STREAM;
-    fromPartition.beforeChange(from);
-    if (from.isObject()) {
-      storeObject(to, fromPartition.object(from), from.expireAt(), from.access());
-      to.setAccess(from.access());
-      fromPartition.takeObject(from);
-      return;
-    }
-    if (!from.isLinked()
-        || (fromPartition != this && fromPartition.arenaOf(from) == fromPartition.arena)) {
-      storeCopy(to, fromPartition, from, from.access());
-      return;
-    }
-    byte[] root = Buffers.copy(from.chunk, from.valueOffset, from.valueLength);
-    int own = OverflowBlocks.ownArena(ByteBuffer.wrap(root), 0);
-    storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), from.access(), false);
-    fromPartition.sizes.change(
-        from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
-    Buffers.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
-    from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
-    Arena handedOver = own == 0 ? null : fromPartition.ownArenas.remove(own);
-    if (handedOver != null) {
-      handedOver.moveTo(this::addMemory);
-    }
-    putRoot(to, ByteBuffer.wrap(root), handedOver);
-    to.setAccess(from.access());
-    setNewer(to, from.isNewer());
-  }
-
-  private void putRoot(Entry entry, ByteBuffer root, @Nullable Arena own) {
-    ByteBuffer chunk = entry.chunk;
-    Buffers.copy(root, 0, chunk, entry.valueOffset, root.capacity());
-    OverflowBlocks.setOwnArena(chunk, entry.valueOffset, own == null ? 0 : addOwnArena(own));
-    sizes.change(entry.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, entry));
   }
 }

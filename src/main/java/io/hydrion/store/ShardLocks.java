@@ -28,10 +28,10 @@ public final class ShardLocks {
    */
 
   /** How often a thread that holds locks while waiting checks whether to give way. */
-  private static final long LOOK_NS = 50_000;
+  private static final long LOOK_NANOS = 50_000;
 
   /** How long to wait for a shard that is known to be held for long. */
-  private static final long BRIEF_NS = 1_000_000;
+  private static final long BRIEF_NANOS = 1_000_000;
 
   private final Shard[] shards;
   private final ReentrantLock reach = new ReentrantLock();
@@ -39,7 +39,7 @@ public final class ShardLocks {
   /** The stripe that the thread with the right to reach waits for. */
   private volatile long wanted;
 
-  /** Shards for which a thread has waited in vain. */
+  /** Shards for which a wait has timed out. */
   private final AtomicLong stuck = new AtomicLong();
 
   private volatile int stripes;
@@ -124,15 +124,16 @@ public final class ShardLocks {
   /**
    * Locks a set of shards unless that takes too long.
    *
-   * @param timeoutNs how long to wait; much less for a shard for which others have waited in vain
+   * @param timeoutNanos how long to wait; much less for a shard for which others' waits have timed
+   *     out
    * @return false when it took too long; none is locked then
    */
-  public boolean lock(long set, long timeoutNs) {
-    long patience = (stuck.get() & set) != 0 ? Math.min(timeoutNs, BRIEF_NS) : timeoutNs;
-    long since = patience == Long.MAX_VALUE ? 0 : System.nanoTime();
+  public boolean lock(long set, long timeoutNanos) {
+    long waitNanos = (stuck.get() & set) != 0 ? Math.min(timeoutNanos, BRIEF_NANOS) : timeoutNanos;
+    long since = waitNanos == Long.MAX_VALUE ? 0 : System.nanoTime();
     while (true) {
       long rest = set;
-      while (rest != 0 && lockNext(set ^ rest, rest, patience, since)) {
+      while (rest != 0 && lockNext(set ^ rest, rest, waitNanos, since)) {
         rest &= rest - 1;
       }
       if (rest == 0) {
@@ -142,12 +143,12 @@ public final class ShardLocks {
         return true;
       }
       unlock(set ^ rest);
-      if (isOver(patience, since)) {
+      if (isOver(waitNanos, since)) {
         addStuck(Long.lowestOneBit(rest));
         return false;
       }
-      while ((wanted & set) != 0 && !isOver(patience, since)) {
-        LockSupport.parkNanos(LOOK_NS);
+      while ((wanted & set) != 0 && !isOver(waitNanos, since)) {
+        LockSupport.parkNanos(LOOK_NANOS);
       }
     }
   }
@@ -156,22 +157,22 @@ public final class ShardLocks {
     stuck.getAndUpdate(bits -> bits | withNeighbors(shard));
   }
 
-  private static boolean isOver(long timeoutNs, long sinceNs) {
-    return timeoutNs != Long.MAX_VALUE && System.nanoTime() - sinceNs >= timeoutNs;
+  private static boolean isOver(long timeoutNanos, long sinceNanos) {
+    return timeoutNanos != Long.MAX_VALUE && System.nanoTime() - sinceNanos >= timeoutNanos;
   }
 
   /** Locks the first shard of a set; false when the time is up, or the caller has to give way. */
-  private boolean lockNext(long held, long set, long timeoutNs, long sinceNs) {
+  private boolean lockNext(long held, long set, long timeoutNanos, long sinceNanos) {
     Shard shard = shards[Long.numberOfTrailingZeros(set)];
     if (shard.tryLock()) {
       return true;
     }
-    if (held == 0 && timeoutNs == Long.MAX_VALUE) {
+    if (held == 0 && timeoutNanos == Long.MAX_VALUE) {
       shard.lock();
       return true;
     }
-    while (!isOver(timeoutNs, sinceNs) && (wanted & held) == 0) {
-      if (shard.tryLock(LOOK_NS)) {
+    while (!isOver(timeoutNanos, sinceNanos) && (wanted & held) == 0) {
+      if (shard.tryLock(LOOK_NANOS)) {
         return true;
       }
     }
@@ -184,13 +185,13 @@ public final class ShardLocks {
    * Acquires the right to {@link #reach} for more shards, waiting while another thread has it. The
    * caller holds no lock.
    */
-  public boolean beginUndeclaredAccess(long timeoutNs) {
+  public boolean beginUndeclaredAccess(long timeoutNanos) {
     assert noneIsHeld();
-    if (timeoutNs == Long.MAX_VALUE) {
+    if (timeoutNanos == Long.MAX_VALUE) {
       reach.lock();
       return true;
     }
-    long until = System.nanoTime() + timeoutNs;
+    long until = System.nanoTime() + timeoutNanos;
     boolean isInterrupted = false;
     try {
       while (true) {

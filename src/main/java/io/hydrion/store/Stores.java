@@ -469,7 +469,8 @@ public final class Stores {
   }
 
   /** Puts the keys from {@link #reopen} in their places, once the files have been loaded. */
-  public void adoptReopened() {
+  public void adoptReopened(Runnable ifAny) {
+    boolean hasAny = !reopened.isEmpty();
     for (int database : reopened) {
       keyspace.locks().lock(keyspace.allShards());
       try {
@@ -485,6 +486,9 @@ public final class Stores {
       }
     }
     reopened.clear();
+    if (hasAny) {
+      ifAny.run();
+    }
   }
 
   private void index() {

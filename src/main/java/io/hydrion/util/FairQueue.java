@@ -7,8 +7,8 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue whose flows take turns (hierarchical round robin). A flow is a path, such as a user and
- * an address: users take turns, and so do the addresses of each. Not thread-safe.
+ * A queue that is fair to its flows (hierarchical round robin). A flow is a path, such as a user
+ * and an address: users are served round-robin, and so are the addresses of each. Not thread-safe.
  */
 public final class FairQueue<T> {
   /** The one whose turn it is comes first. An element is a flow of its own, and its key. */

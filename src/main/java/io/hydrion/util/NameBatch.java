@@ -24,7 +24,7 @@ public final class NameBatch implements Iterable<byte[]> {
     return (long) length + NAME_BYTES;
   }
 
-  /** Copies a name, unless there is no room for it. */
+  /** Copies a name, unless there is no memory for it. */
   public void add(ByteBuffer a, int off, int len) {
     if (!names.isEmpty() && bytes + len > BYTES_MAX) {
       overflowed = true;

@@ -65,7 +65,6 @@ public final class SeededHash {
     if (a.hasArray()) {
       return of(a.array(), a.arrayOffset() + off, len, seed);
     }
-
     long h = seed ^ P0;
     long secret = fold(h, seed ^ P1);
     int i = off;

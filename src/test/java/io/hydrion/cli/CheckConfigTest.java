@@ -33,7 +33,7 @@ class CheckConfigTest {
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(permissions));
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     CheckConfig tool = new CheckConfig(new PrintStream(out, true, UTF_8), environment);
-    assertThat(tool.run(List.of(file.toString()))).as(out.toString(UTF_8)).isEqualTo(status);
+    assertThat(Main.run(tool, List.of(file.toString()))).as(out.toString(UTF_8)).isEqualTo(status);
     return out.toString(UTF_8).replace(directory + "/", "");
   }
 

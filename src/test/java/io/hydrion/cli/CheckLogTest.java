@@ -41,7 +41,8 @@ class CheckLogTest {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, false, StandardCharsets.ISO_8859_1);
     int status =
-        new CheckLog(out, new ByteArrayInputStream(Bytes.of(answer))).run(Arrays.asList(args));
+        Main.run(
+            new CheckLog(out, new ByteArrayInputStream(Bytes.of(answer))), Arrays.asList(args));
     out.flush();
     printed = bytes.toString(StandardCharsets.ISO_8859_1);
     return status;
@@ -73,9 +74,9 @@ class CheckLogTest {
             writer.finish();
           });
       for (int i = 0; i < 10; i++) {
-        byte[] record = new byte[AppendLog.ROOM + SET.length];
-        System.arraycopy(SET, 0, record, AppendLog.ROOM, SET.length);
-        log.append(record, AppendLog.ROOM, SET.length, 0, 0);
+        byte[] record = new byte[AppendLog.HEADROOM + SET.length];
+        System.arraycopy(SET, 0, record, AppendLog.HEADROOM, SET.length);
+        log.append(record, AppendLog.HEADROOM, SET.length, 0, 0);
         log.sync();
       }
     }

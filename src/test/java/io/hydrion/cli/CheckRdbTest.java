@@ -70,7 +70,7 @@ class CheckRdbTest {
   private int check(String... args) {
     printed.reset();
     PrintStream out = new PrintStream(printed, false, StandardCharsets.ISO_8859_1);
-    return new CheckRdb(out, new FileDisk(), clock).run(List.of(args));
+    return Main.run(new CheckRdb(out, new FileDisk(), clock), List.of(args));
   }
 
   private String printed() {

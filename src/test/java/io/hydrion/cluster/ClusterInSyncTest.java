@@ -33,7 +33,7 @@ class ClusterInSyncTest extends TwoNodes {
   private static final int PRIMARY = 1;
   private static final int REPLICA = 3;
 
-  private final AtomicInteger copiesWithoutRoom = new AtomicInteger();
+  private final AtomicInteger copiesWithoutMemory = new AtomicInteger();
   private int joined;
 
   /** The number of the node that has no lease; 0: none. */
@@ -42,7 +42,7 @@ class ClusterInSyncTest extends TwoNodes {
   /** A topology that the primary has received, but not applied. */
   private volatile Topology pending;
 
-  private volatile boolean hasRoom = true;
+  private volatile boolean hasSpace = true;
 
   /** A replica without room waits for this, with the copy unread, before it gives up. */
   private volatile CountDownLatch stall = new CountDownLatch(0);
@@ -72,7 +72,7 @@ class ClusterInSyncTest extends TwoNodes {
                 });
   }
 
-  /** A link on which memory runs out as soon as a copy begins, unless {@link #hasRoom}. */
+  /** A link on which memory runs out as soon as a copy begins, unless {@link #hasSpace}. */
   private Network.Link link(String host, int port, int timeoutMillis) throws IOException {
     Network.Link link = new SocketNetwork().connect(host, port, timeoutMillis);
     StringBuilder received = new StringBuilder();
@@ -81,7 +81,7 @@ class ClusterInSyncTest extends TwoNodes {
             getClass().getClassLoader(),
             new Class<?>[] {Network.Link.class},
             (self, method, args) -> {
-              if (hasRoom || !method.getName().equals("read")) {
+              if (hasSpace || !method.getName().equals("read")) {
                 try {
                   return method.invoke(link, args);
                 } catch (InvocationTargetException e) {
@@ -89,7 +89,7 @@ class ClusterInSyncTest extends TwoNodes {
                 }
               } else if (received.toString().endsWith("REDIS")) {
                 stall.await();
-                copiesWithoutRoom.incrementAndGet();
+                copiesWithoutMemory.incrementAndGet();
                 throw new NoMemoryException("no room for the copy");
               }
               int count = link.read((byte[]) args[0], (int) args[1], 1);
@@ -143,11 +143,11 @@ class ClusterInSyncTest extends TwoNodes {
   @ParameterizedTest
   @ValueSource(strings = {"noeviction", "allkeys-lru"})
   @Integration
-  void replicaWithoutRoomForACopy_keepsItsKeysWhileItMayBeInSync_andIsSuspectWithoutThem(
+  void replicaWithoutMemoryForACopy_keepsItsKeysWhileItMayBeInSync_andIsSuspectWithoutThem(
       String policy) throws Exception {
     Hydrion replica = addReplica(Map.of("maxmemory", "100mb", "maxmemory-policy", policy));
     authority.propose(inSync(id(replica))).join();
-    hasRoom = false;
+    hasSpace = false;
     call(first, "DEBUG CHANGE-REPL-ID");
     call(first, "CLIENT KILL TYPE replica");
     awaitCopyInVain();
@@ -163,7 +163,7 @@ class ClusterInSyncTest extends TwoNodes {
     await().atMost(PATIENCE).until(() -> !report(replica).hasKeys());
     assertThat(report(replica).isSuspect()).isTrue();
 
-    hasRoom = true;
+    hasSpace = true;
     awaitReply(replica, "INFO replication", "master_link_status:up");
     assertThat(replica.store().size()).isOne();
     assertThat(report(replica).isSuspect()).isFalse();
@@ -188,7 +188,7 @@ class ClusterInSyncTest extends TwoNodes {
   /** Keys from before the first replica leave the offset at 0, which a new replica starts with. */
   @Test
   void replicaThatHasNotLoadedItsCopy_isNotInSync() throws Exception {
-    hasRoom = false;
+    hasSpace = false;
     stall = new CountDownLatch(1);
     assertThat(call(first, "SET b 1")).isEqualTo("OK");
     Hydrion replica = join();
@@ -207,7 +207,7 @@ class ClusterInSyncTest extends TwoNodes {
 
   /** The second copy shows that the replica has dealt with the first. */
   private void awaitCopyInVain() {
-    int before = copiesWithoutRoom.get();
-    await().atMost(PATIENCE).until(() -> copiesWithoutRoom.get() >= before + 2);
+    int before = copiesWithoutMemory.get();
+    await().atMost(PATIENCE).until(() -> copiesWithoutMemory.get() >= before + 2);
   }
 }

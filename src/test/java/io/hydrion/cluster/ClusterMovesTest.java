@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cli.ClusterAdmin;
+import io.hydrion.cli.Main;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
@@ -276,8 +277,9 @@ class ClusterMovesTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
 
     int status =
-        new ClusterAdmin(new PrintStream(out, true, UTF_8))
-            .run(List.of("status", "--port", "" + replica.port()));
+        Main.run(
+            new ClusterAdmin(new PrintStream(out, true, UTF_8)),
+            List.of("status", "--port", "" + replica.port()));
 
     String table = out.toString(UTF_8);
     assertThat(status).as(table).isZero();

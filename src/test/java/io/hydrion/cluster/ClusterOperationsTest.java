@@ -155,7 +155,7 @@ class ClusterOperationsTest extends TwoNodes {
   }
 
   @Test
-  void spareReplica_thatGetsAnotherRole_setsNothingAside() throws IOException {
+  void spareReplica_thatGetsAnotherRole_quarantinesNothing() throws IOException {
     call(first, "SET b 1");
     call(first, "EVENT.APPEND {b}s x");
     call(second, "SET a 1");
@@ -167,7 +167,7 @@ class ClusterOperationsTest extends TwoNodes {
     authority.propose(new TopologyChange.Reassign(id(spare), null)).join();
     awaitReply(spare, "CLUSTER COUNTKEYSINSLOT " + slot("a"), "0");
 
-    assertThat(TestServers.settings(spare).resolve("set-aside")).doesNotExist();
+    assertThat(TestServers.settings(spare).resolve("quarantine")).doesNotExist();
   }
 
   @Test

@@ -104,7 +104,8 @@ class ClusterRecoveryTest extends RealNodes {
   }
 
   @Test
-  void twoNodes_theRestartedReplicaTakesOver_andTheVoterSetsItsLastWritesAside() throws Exception {
+  void twoNodes_theRestartedReplicaTakesOver_andTheVoterQuarantinesItsLastWrites()
+      throws Exception {
     List<String> names = startTwo();
     Hydrion primary = servers.get(0);
     Hydrion replica = servers.get(1);
@@ -127,9 +128,9 @@ class ClusterRecoveryTest extends RealNodes {
     primary = start(names.get(0), "127.0.0.1:1@" + replica.clusterPort()); // both have moved
     assertFenced(primary, replica);
     awaitReply(primary, "INFO replication", "master_link_status:up");
-    awaitStatus(replica, primary.port() + " has set data aside");
+    awaitStatus(replica, primary.port() + " has quarantined data");
     Path file;
-    try (Stream<Path> files = Files.list(directory.resolve(names.get(0)).resolve("set-aside"))) {
+    try (Stream<Path> files = Files.list(directory.resolve(names.get(0)).resolve("quarantine"))) {
       file = files.findFirst().orElseThrow();
     }
     Hydrion survivor = replica;
@@ -162,7 +163,7 @@ class ClusterRecoveryTest extends RealNodes {
     assertFenced(third, replica);
     awaitReply(replica, "CLUSTER INFO", "cluster_quorum_tolerance:1", "replicas_in_sync:1");
     awaitReply(replica, "GET a", "2");
-    assertThat(directory.resolve("primary/set-aside")).doesNotExist();
+    assertThat(directory.resolve("primary/quarantine")).doesNotExist();
   }
 
   @Test

@@ -91,7 +91,7 @@ class ClusterReplicasTest extends RealNodes {
     node = join("node", new FileDisk());
 
     awaitReply(node, "INFO replication", "master_link_status:up");
-    assertThat(call(node, "CLUSTER INFO")).contains("cluster_set_aside_files:1");
+    assertThat(call(node, "CLUSTER INFO")).contains("cluster_quarantine_files:1");
   }
 
   @Test

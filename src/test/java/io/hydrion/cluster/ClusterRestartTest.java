@@ -251,7 +251,8 @@ class ClusterRestartTest {
 
   @Test
   @Nightly
-  void replicaWithoutRoomForTwoCopies_setsItsKeysAside_untilItHasThePrimarys() throws Exception {
+  void replicaWithoutMemoryForTwoCopies_quarantinesItsKeys_untilItHasThePrimarys()
+      throws Exception {
     heap = // as with --dev
         List.of(
             "-Xmn6m",
@@ -281,9 +282,9 @@ class ClusterRestartTest {
           .atMost(PATIENCE)
           .until(() -> replica.call("INFO replication").contains("master_link_status:up"));
       assertThat(replica.call("DEBUG DIGEST")).isEqualTo(primary.call("DEBUG DIGEST"));
-      assertThat(replica.home.resolve("out")).content().contains("has been set aside");
+      assertThat(replica.home.resolve("out")).content().contains("has been quarantined");
       assertThat(replica.call("CLUSTER INFO"))
-          .contains("cluster_set_aside_files:" + (cause.equals("DISK.PURGE") ? 0 : 1));
+          .contains("cluster_quarantine_files:" + (cause.equals("DISK.PURGE") ? 0 : 1));
       awaitInfo("cluster_shard_tolerance:1");
     }
   }
@@ -339,7 +340,7 @@ class ClusterRestartTest {
     assertThat(server.process.waitFor()).isZero();
     server.launch();
     shell(steps.get(1), server);
-    assertThat(shell(steps.get(2), server)).contains("cluster_version:3");
+    assertThat(shell(steps.get(2), server)).contains("cluster_version:1");
   }
 
   private String shell(String commands, Server on) throws Exception {

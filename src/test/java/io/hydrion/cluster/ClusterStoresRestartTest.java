@@ -128,7 +128,7 @@ class ClusterStoresRestartTest extends RealNodes {
     b.close();
     b = node("b");
     awaitCopy(b, "1", "1");
-    assertThat(on(b, "CLUSTER INFO")).contains("cluster_set_aside_files:0");
+    assertThat(on(b, "CLUSTER INFO")).contains("cluster_quarantine_files:0");
 
     b.close();
     assertThat(on(a, "SELECT kept; SET k 2")).isEqualTo("OK; OK");

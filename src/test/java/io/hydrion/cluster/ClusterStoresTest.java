@@ -387,7 +387,7 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
-  void leftoverKeysOfAStore_areReported_setAside_andImportedByName() throws IOException {
+  void leftoverKeysOfAStore_areReported_quarantined_andImportedByName() throws IOException {
     on(first, "STORE.CREATE s; STORE.CREATE gone; SELECT s; SET b 1; SELECT gone; SET b 2");
     authority.propose(new TopologyChange.Assign(slotOf("b"), id(second), true)).join();
     awaitReply(first, "CLUSTER PROBLEMS", "has keys that no client sees");
@@ -395,7 +395,7 @@ class ClusterStoresTest extends TwoNodes {
     await().atMost(PATIENCE).until(() -> !call(first, "INFO keyspace").contains("keys="));
 
     on(first, "STORE.DROP s; STORE.DROP gone; STORE.CREATE s NUMBER 17");
-    try (Stream<Path> files = Files.list(TestServers.settings(first).resolve("set-aside"))) {
+    try (Stream<Path> files = Files.list(TestServers.settings(first).resolve("quarantine"))) {
       assertThat(Runbook.run(second, "hydrion cluster reimport FILE", files.toList().getFirst()))
           .contains("restored: 1.", "that the cluster lacks: 1.", "exit 0");
     }

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cli.ClusterAdmin;
+import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
@@ -86,7 +87,7 @@ class ClusterTlsPortsTest extends TwoNodes {
                 ours.file("alice.crt"),
                 ours.file("alice.key"));
     int status =
-        new ClusterAdmin(new PrintStream(said, true, UTF_8)).run(List.of(options.split(" ")));
+        Main.run(new ClusterAdmin(new PrintStream(said, true, UTF_8)), List.of(options.split(" ")));
     assertThat(said.toString(UTF_8)).contains("127.0.0.1:" + tlsPorts.getLast());
     assertThat(status).isZero();
   }

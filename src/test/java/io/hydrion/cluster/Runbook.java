@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cli.ClusterAdmin;
+import io.hydrion.cli.Main;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -56,7 +57,8 @@ final class Runbook {
     words.addAll(List.of("--port", Integer.toString(node.port())));
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int status =
-        new ClusterAdmin(new PrintStream(out, true, UTF_8)).run(words.subList(1, words.size()));
+        Main.run(
+            new ClusterAdmin(new PrintStream(out, true, UTF_8)), words.subList(1, words.size()));
     return out.toString(UTF_8) + "exit " + status;
   }
 

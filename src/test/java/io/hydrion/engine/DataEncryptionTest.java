@@ -13,7 +13,8 @@ import io.hydrion.cli.CheckLog;
 import io.hydrion.cli.CheckRdb;
 import io.hydrion.cli.Decrypt;
 import io.hydrion.cli.Keygen;
-import io.hydrion.cli.Tool;
+import io.hydrion.cli.Main;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
@@ -135,7 +136,7 @@ class DataEncryptionTest {
   private static String tool(Function<PrintStream, Tool> tool, int status, Object... args) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     List<String> words = Stream.of(args).map(String::valueOf).toList();
-    int actual = tool.apply(new PrintStream(out, true, ISO_8859_1)).run(words);
+    int actual = Main.run(tool.apply(new PrintStream(out, true, ISO_8859_1)), words);
     assertThat(actual).as(out.toString(ISO_8859_1)).isEqualTo(status);
     return out.toString(ISO_8859_1);
   }

@@ -28,9 +28,10 @@ class BackgroundWorkTest {
   void arguments_countUntilTheReply() {
     CompletableFuture<Void> work = new CompletableFuture<>();
     CommandDefinition slow =
-        row("SLOW", 2, "server", "0.1.0", 0, "text")
+        row("SLOW", 2, "server", "0.1.0", 0)
+            .syntax("text")
             .summary("Waits.")
-            .run((request, out) -> request.await(work::join, (again, to) -> to.ok()));
+            .run((request, out) -> request.suspension().await(work::join, (again, to) -> to.ok()));
     try (Engine engine =
         new Engine(
             new Settings(Config.defaults()),

@@ -12,6 +12,7 @@ import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
@@ -68,13 +69,14 @@ class CommandExecutorTest {
                 4,
                 "string",
                 "1.0.0",
-                CommandFlags.WRITE | CommandFlags.UNDECLARED_KEYS,
-                "from to amount")
+                CommandFlags.WRITE | CommandFlags.UNDECLARED_KEYS)
+            .syntax("from to amount")
             .keys(1, 1, 1, "RW UPDATE")
             .summary("Moves an amount to a key that is not declared.")
             .run((request, out) -> transfer(parts, request, out)));
     all.add(
-        CommandDefinition.row("THOLD", 2, "string", "1.0.0", CommandFlags.WRITE, "key")
+        CommandDefinition.row("THOLD", 2, "string", "1.0.0", CommandFlags.WRITE)
+            .syntax("key")
             .keys(1, 1, 1, "RW UPDATE")
             .summary("Keeps the lock of a key until the test lets it go.")
             .run(this::hold));
@@ -361,7 +363,8 @@ class CommandExecutorTest {
           @Override
           public void execute(Runnable task) {}
         };
-    Session session = new Session(99, subscriber, "a:1", "b:2", true, false, 0);
+    Session session =
+        new Session(99, subscriber, new SessionAddresses("a:1", "b:2", true, false), 0);
     engine
         .context()
         .pubSub()

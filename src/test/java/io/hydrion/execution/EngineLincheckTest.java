@@ -4,22 +4,26 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
+import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.KeyChange;
+import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.change.Watches;
 import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.PubSub;
 import io.hydrion.execution.session.Session;
-import io.hydrion.execution.session.Watches;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.store.Entry;
-import io.hydrion.store.KeyListener;
-import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.Nightly;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -78,7 +82,8 @@ class EngineLincheckTest {
 
   /** A client that counts what it is told. */
   private static final class Client implements ClientOutput {
-    final Session session = new Session(1, this, "a:1", "b:2", true, false, 0);
+    final Session session =
+        new Session(1, this, new SessionAddresses("a:1", "b:2", true, false), 0);
     final AtomicInteger resumed = new AtomicInteger();
 
     @Override
@@ -286,7 +291,7 @@ class EngineLincheckTest {
   public static class WatchModel {
     private static final byte[][] NAMES = {Bytes.of("a"), Bytes.of("b"), Bytes.of("c")};
     private final Keyspace keyspace = new Keyspace(4, 1, 1, ValueTypes.BUILT_IN);
-    private final Watches watches = new Watches(keyspace, new KeyListeners(any -> {}));
+    private final Watches watches = new Watches(keyspace, new KeyListeners());
     private final Session[] sessions = {new Client().session, new Client().session};
 
     private Entry entry(int key) {
@@ -342,7 +347,14 @@ class EngineLincheckTest {
       Entry entry = entry(key);
       keyspace.shardOfSlot(entry.slot()).lock();
       try {
-        watches.keyChanged(0, entry, KeyListener.Change.WRITE);
+        watches.keyChanged(
+            new KeyChange(
+                0,
+                new ByteKey(NAMES[key]),
+                KeyChange.Reason.WRITE,
+                "set",
+                keyspace.shardOfSlot(entry.slot())),
+            new ChangeOrigin.Loader(0));
       } finally {
         keyspace.shardOfSlot(entry.slot()).unlock();
       }
@@ -400,7 +412,8 @@ class EngineLincheckTest {
   @Param(name = "client", gen = IntGen.class, conf = "0:1")
   public static class PauseModel {
     private static final CommandSpec GET =
-        CommandDefinition.row("get", 2, "string", "1.0.0", CommandFlags.READONLY, "key")
+        CommandDefinition.row("get", 2, "string", "1.0.0", CommandFlags.READONLY)
+            .syntax("key")
             .summary("Reads.")
             .run((request, out) -> {})
             .command();

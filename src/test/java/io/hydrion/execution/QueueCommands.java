@@ -14,18 +14,20 @@ import java.util.List;
 final class QueueCommands {
   static final List<CommandDefinition> TABLE =
       List.of(
-          CommandDefinition.row("TPUSH", -3, "list", "1.0.0", WRITE, "key item [item ...]")
+          CommandDefinition.row("TPUSH", -3, "list", "1.0.0", WRITE)
+              .syntax("key item [item ...]")
               .keys(1, 1, 1, "RW INSERT")
               .summary("Puts items at the end of a queue.")
               .event("tpush")
               .run(QueueCommands::push),
-          CommandDefinition.row(
-                  "TBPOP", -3, "list", "1.0.0", WRITE | BLOCKING, "key [key ...] millis")
+          CommandDefinition.row("TBPOP", -3, "list", "1.0.0", WRITE | BLOCKING)
+              .syntax("key [key ...] millis")
               .keys(1, -2, 1, "RW DELETE")
               .summary("Takes the first item of the first queue that has one, or waits.")
               .event("tpop")
               .run(QueueCommands::pop),
-          CommandDefinition.row("TBMOVE", 4, "list", "1.0.0", WRITE | BLOCKING, "from to millis")
+          CommandDefinition.row("TBMOVE", 4, "list", "1.0.0", WRITE | BLOCKING)
+              .syntax("from to millis")
               .keys(1, 1, 1, "RW DELETE")
               .keys(2, 2, 1, "RW INSERT")
               .summary("Moves the first item of a queue to the end of another, or waits.")
@@ -92,7 +94,9 @@ final class QueueCommands {
 
   private static void waitFor(Request request, RespWriter out, int lastKey) {
     if (request.mayBlock()) {
-      request.block(1, lastKey, request.longAt(request.argc() - 1), RespWriter::nilArray);
+      request
+          .suspension()
+          .block(1, lastKey, request.longAt(request.argc() - 1), RespWriter::nilArray);
     } else {
       out.nilArray();
     }

@@ -105,7 +105,7 @@ class ModulesTest {
     public void load(ModuleContext context) {
       context.addCommands(
           List.of(
-              CommandDefinition.row("PROBE", 1, "probe", "1.0.0", 0, "")
+              CommandDefinition.row("PROBE", 1, "probe", "1.0.0", 0)
                   .summary("Answers.")
                   .run((request, out) -> out.integer(7))));
       context.addInfo(

@@ -33,7 +33,7 @@ final class History {
   /** The acknowledged writes, without those whose last copy a fault has destroyed. */
   final BitSet kept = new BitSet();
 
-  /** Those of them that the cluster must serve. Others may be in a file that was set aside. */
+  /** Those of them that the cluster must serve. Others may be in a file that was quarantined. */
   final BitSet promised = new BitSet();
 
   private final Map<Integer, Owner> owners = new HashMap<>();

@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>No two nodes serve a slot, and none acknowledges a write to it after its successor has.
  *   <li>With {@code in-sync}, or while a primary has no replica, an acknowledged write is served in
  *       the end, unless a fault takes it from a node while no healthy node of the shard has it.
- *   <li>Any other acknowledged write is served or set aside, unless a fault destroys its last copy.
+ *   <li>Any other acknowledged write is served or quarantined, unless a fault destroys its last
+ *       copy.
  *   <li>After the last fault, all nodes serve, and all replicas get the keys of their primaries.
  * </ul>
  */
@@ -254,7 +255,7 @@ final class SimulatedCluster {
   BitSet crash(SimulatedNode node, UnaryOperator<SimulatedDisk> damage) {
     BitSet lost = requireNonNullElse(node.inMemory(), (BitSet) history.kept.clone());
     lost.or(node.onDisk());
-    lost.or(node.setAside());
+    lost.or(node.quarantine());
     if (node.isAlive()) {
       topology();
       node.kill();
@@ -271,7 +272,7 @@ final class SimulatedCluster {
       }
       inMemory.or(other.onDisk());
       elsewhere.or(within(inMemory, slot -> isInShard(other, slot, any -> true)));
-      elsewhere.or(other.setAside());
+      elsewhere.or(other.quarantine());
     }
     history.kept.andNot(without(lost, elsewhere));
     history.promised.andNot(without(lost, safe));
@@ -368,7 +369,7 @@ final class SimulatedCluster {
     History.SLOTS.forEach(slot -> found.or(served(owner(slot), slot)));
     BitSet lost = without(history.promised, found);
     require(lost.isEmpty(), () -> "Acknowledged writes are not served: " + History.describe(lost));
-    nodes.forEach(node -> found.or(node.setAside()));
+    nodes.forEach(node -> found.or(node.quarantine()));
     BitSet destroyed = without(history.kept, found);
     require(
         destroyed.isEmpty(),

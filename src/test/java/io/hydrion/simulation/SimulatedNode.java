@@ -156,11 +156,13 @@ final class SimulatedNode {
           long cursor = 0;
           do {
             cursor =
-                partition.scan(
-                    slot,
-                    cursor,
-                    new Entry(),
-                    key -> History.find(Bytes.string(key.copyKey()), found));
+                partition
+                    .scanner()
+                    .scan(
+                        slot,
+                        cursor,
+                        new Entry(),
+                        key -> History.find(Bytes.string(key.copyKey()), found));
           } while (cursor != 0);
         }
       }
@@ -174,8 +176,8 @@ final class SimulatedNode {
     return inFiles(path -> hasLog ? isIn(path, "appendonlydir") : path.endsWith("dump.rdb"));
   }
 
-  BitSet setAside() {
-    return inFiles(path -> isIn(path, "set-aside"));
+  BitSet quarantine() {
+    return inFiles(path -> isIn(path, "quarantine"));
   }
 
   private static boolean isIn(Path file, String directory) {

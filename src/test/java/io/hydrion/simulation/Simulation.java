@@ -40,7 +40,7 @@ public final class Simulation extends AbstractAppender {
           "sync: Finished with success",
           "Successful partial resynchronization",
           "slots belong to node",
-          "has been set aside");
+          "has been quarantined");
 
   private final long seed;
   private final Timeline timeline;

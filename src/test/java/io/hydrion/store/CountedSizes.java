@@ -28,15 +28,17 @@ public final class CountedSizes {
     }
     Entry entry = new Entry();
     for (int slot = shard.firstSlot(); slot < shard.firstSlot() + shard.slots(); slot++) {
-      partition.forEach(
-          slot,
-          entry,
-          e -> {
-            AggregateValue value = (AggregateValue) partition.valueOf(e);
-            long size = value == null ? e.valueLength() : value.size();
-            int bin = size == 0 ? 0 : 1 + (int) (Math.log(size) / Math.log(2) + 1e-9);
-            into[e.type().ordinal()][bin]++;
-          });
+      partition
+          .scanner()
+          .forEach(
+              slot,
+              entry,
+              e -> {
+                AggregateValue value = (AggregateValue) partition.valueOf(e);
+                long size = value == null ? e.valueLength() : value.size();
+                int bin = size == 0 ? 0 : 1 + (int) (Math.log(size) / Math.log(2) + 1e-9);
+                into[e.type().ordinal()][bin]++;
+              });
     }
   }
 }

@@ -81,9 +81,9 @@ class ObjectTableTest extends ModelTest {
   void movedObject_isTheSame_andACopyIsAnother() {
     Counter counter = put("a", 1000);
     partition.setExpiry(find("a"), 99);
-    partition.storeMoved(find("b"), partition, find("a"));
+    partition.copier().storeMoved(find("b"), partition, find("a"));
     partition.delete(find("a"));
-    partition.storeCopy(find("c"), partition, find("b"), 0);
+    partition.copier().storeCopy(find("c"), partition, find("b"), 0);
     assertThat(partition.object(find("b"))).isSameAs(counter);
     assertThat(partition.object(find("c"))).isNotSameAs(counter);
     assertThat(find("c").typeName()).isEqualTo("counter");

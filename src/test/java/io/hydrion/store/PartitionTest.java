@@ -131,7 +131,9 @@ class PartitionTest {
     assertThat(partition().memory()).isEqualTo(blocks + partition().indexBytes());
     Set<String> walked = new HashSet<>();
     for (int slot = shard.firstSlot(); slot < shard.firstSlot() + shard.slots(); slot++) {
-      partition().forEach(slot, new Entry(), entry -> walked.add(new String(entry.copyKey())));
+      partition()
+          .scanner()
+          .forEach(slot, new Entry(), entry -> walked.add(new String(entry.copyKey())));
     }
     assertThat(walked).isEqualTo(model.keySet());
     CountedSizes.check(keyspace);
@@ -198,6 +200,7 @@ class PartitionTest {
     Set<String> gone = new HashSet<>();
     int looked =
         partition()
+            .scanner()
             .expireDue(now, most, new Entry(), entry -> gone.add(new String(entry.copyKey())));
     for (String key : gone) {
       assertThat(model.remove(key).expireAt).isLessThanOrEqualTo(now);
@@ -212,7 +215,9 @@ class PartitionTest {
       store(randomKey(), 10, randomExpiry(), false);
     }
     now += 2_500;
-    for (int calls = 0; partition().expireDue(now, 16, new Entry(), entry -> {}) >= 16; calls++) {
+    for (int calls = 0;
+        partition().scanner().expireDue(now, 16, new Entry(), entry -> {}) >= 16;
+        calls++) {
       assertThat(calls).isLessThan(10_000);
     }
     model.values().removeIf(value -> value.expireAt <= now);
@@ -235,6 +240,7 @@ class PartitionTest {
         do {
           cursor =
               partition()
+                  .scanner()
                   .scan(slot, cursor, new Entry(), entry -> seen.add(new String(entry.copyKey())));
           for (int i = 0; i < 3; i++) {
             String key = randomKey();
@@ -263,13 +269,13 @@ class PartitionTest {
       Map<String, Integer> counts = new HashMap<>();
       Entry entry = new Entry();
       for (int i = 0; i < draws; i++) {
-        assertThat(partition().random(entry, random, false)).isTrue();
+        assertThat(partition().scanner().random(entry, random, false)).isTrue();
         counts.merge(new String(entry.copyKey()), 1, Integer::sum);
       }
       assertThat(counts.keySet()).isEqualTo(model.keySet());
       assertThat(counts.values()).allMatch(n -> n > 40 && n < 600);
     }
-    assertThat(partition().random(new Entry(), random, true)).isFalse();
+    assertThat(partition().scanner().random(new Entry(), random, true)).isFalse();
   }
 
   @Test
@@ -281,7 +287,7 @@ class PartitionTest {
       Entry to = new Entry().key(key, 0, key.length, keyspace.seed());
       Partition other = shard.partitionForWrite(1);
       other.find(to);
-      other.storeCopy(to, partition(), find(TAG + "from"), 33);
+      other.copier().storeCopy(to, partition(), find(TAG + "from"), 33);
       check(TAG + "from");
       assertThat(other.find(to)).isTrue();
       assertThat(to.copyValue()).isEqualTo(model.get(TAG + "from").bytes);

@@ -11,6 +11,7 @@ import io.hydrion.engine.Modules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NativeMemory;
 import io.hydrion.memory.Span;
 import io.hydrion.memory.VirtualMemory;
@@ -66,7 +67,12 @@ public final class TestClient implements ClientOutput {
   public TestClient(Engine engine) {
     this.engine = engine;
     worker = engine.backend().newWorker();
-    session = new Session(engine.context().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
+    session =
+        new Session(
+            engine.context().sessions().nextId(),
+            this,
+            new SessionAddresses("a:1", "b:2", true, false),
+            0);
     session.setAuthenticated(true);
     engine.context().sessions().add(session);
   }

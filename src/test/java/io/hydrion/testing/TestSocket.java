@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A client that talks RESP over a real socket, for tests in which threads meet. */
 public final class TestSocket implements Closeable {
-  private static final int TIMEOUT_MS = 20_000;
+  private static final int TIMEOUT_MILLIS = 20_000;
 
   private final Socket socket;
   private final InputStream in;
@@ -25,7 +25,7 @@ public final class TestSocket implements Closeable {
   public TestSocket(int port) throws IOException {
     socket = new Socket(InetAddress.getLoopbackAddress(), port);
     socket.setTcpNoDelay(true);
-    socket.setSoTimeout(TIMEOUT_MS);
+    socket.setSoTimeout(TIMEOUT_MILLIS);
     in = socket.getInputStream();
   }
 

@@ -2,7 +2,6 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.cli.backup.Manifest.Part;
 import io.hydrion.cli.backup.Manifest.ShardFile;
-import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
@@ -149,9 +148,7 @@ public final class Backup {
       sync.flush();
     }
     for (NodeClient sync : syncs) {
-      if (sync.reply() instanceof ReplyError error) {
-        throw sync.refusal("PSYNC", error);
-      }
+      String unused = sync.syncReply();
     }
     if (!epochs(control).equals(before)) {
       throw new IOException("the cluster has changed while the snapshots began");
@@ -199,7 +196,8 @@ public final class Backup {
 
   private void receive(NodeClient node, Path file) throws IOException {
     try {
-      SnapshotTransfer transfer = SnapshotTransfer.begin(node.wire, received::addAndGet);
+      SnapshotTransfer transfer =
+          SnapshotTransfer.begin(node.connection.wire(), received::addAndGet);
       try (Disk.Output out = onDisk(() -> create(contents, file))) {
         transfer.drainTo(
             (bytes, length) -> {

@@ -1,10 +1,12 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +38,11 @@ public final class Deployment {
     this.password = password;
   }
 
+  public static Deployment of(ConnectionOptions options) throws IOException {
+    return new Deployment(
+        options.network(), options.host, options.port, options.user, options.password);
+  }
+
   /** The user that it logs in as, with a character for each byte. */
   String user() {
     return user == null ? "default" : Bytes.string(Bytes.utf8(user));
@@ -43,8 +50,7 @@ public final class Deployment {
 
   /** A connection that stops waiting for its node once the cluster has replaced that. */
   NodeClient connect(Member node) throws IOException {
-    Network.Link link = open(node, TIMEOUT_MILLIS);
-    return logIn(node, new WatchedLink(link, TIMEOUT_MILLIS, () -> isReplaced(node)));
+    return connect(node, TIMEOUT_MILLIS, () -> isReplaced(node));
   }
 
   private Network.Link open(Member node, int timeoutMillis) throws IOException {
@@ -55,8 +61,10 @@ public final class Deployment {
     }
   }
 
-  private NodeClient logIn(Member node, Network.Link link) throws IOException {
-    NodeClient client = new NodeClient(link, node.address());
+  private NodeClient connect(Member node, int timeoutMillis, BooleanSupplier isReplaced)
+      throws IOException {
+    NodeClient client =
+        new NodeClient(open(node, timeoutMillis), node.address(), timeoutMillis, isReplaced);
     try {
       if (user != null || password != null) {
         client.call("AUTH", user(), Bytes.utf8(password == null ? "" : password));
@@ -89,7 +97,7 @@ public final class Deployment {
     int timeoutMillis = known.size() > 1 ? MAP_MILLIS : TIMEOUT_MILLIS;
     IOException failure = null;
     for (Member node : candidates) {
-      try (NodeClient client = logIn(node, open(node, timeoutMillis))) {
+      try (NodeClient client = connect(node, timeoutMillis, () -> false)) {
         ShardMap map = ShardMap.of(client, node.host(), node.port());
         if (map.isCluster()) {
           known = map.nodes();

@@ -48,8 +48,7 @@ final class Destination {
       for (Member node : map.primaries()) {
         NodeClient client = router.client(node);
         requirePrimary(node, client);
-        String found = content(client);
-        if (found != null) {
+        if (content(client) instanceof String found) {
           throw new TransferException(
               "the target must be empty, but " + node.address() + " has " + found);
         }

@@ -1,9 +1,7 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.cli.client.RespConnection;
 import io.hydrion.persistence.rdb.FunctionDump;
-import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.protocol.RespClient;
-import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
 import io.hydrion.util.Bytes;
@@ -13,36 +11,35 @@ import io.hydrion.util.text.Printable;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Arrays;
+import java.net.ProtocolException;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection to one server. Replies have the types of {@link RespReader}; strings that are sent
- * or returned have a character for each byte. Belongs to one thread, but any may close it.
+ * A {@link RespConnection} whose errors name its server, and say whether to try again. Strings that
+ * are sent or returned have a character for each byte. Belongs to one thread, but any may close it.
  */
 final class NodeClient implements Closeable {
-  private static final int DEPTH_MAX = 8;
-  private static final int FIRST_READ = 64 * 1024;
 
   /** The errors of a server that is starting, failing over or moving slots. */
   private static final Pattern PASSING =
       Pattern.compile("(LOADING|BUSY|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|NOMASTERLINK|MOVED|ASK) .*");
 
-  final RespClient wire;
+  final RespConnection connection;
   private final String address;
   private final boolean isEncrypted;
 
   /** The selected database, once all that was sent has run. */
   int database;
 
-  NodeClient(Network.Link link, String address) {
-    wire = new RespClient(link);
+  NodeClient(Network.Link link, String address, int timeoutMillis, BooleanSupplier isReplaced)
+      throws IOException {
+    connection = new RespConnection(link, timeoutMillis, isReplaced);
     this.address = address;
     isEncrypted = link.isEncrypted();
   }
@@ -54,14 +51,7 @@ final class NodeClient implements Closeable {
   /** Buffers a command of byte arrays, payloads, and whatever has a text. */
   void send(Object... words) throws IOException {
     try {
-      wire.command(words.length);
-      for (Object word : words) {
-        switch (word) {
-          case byte[] bytes -> wire.word(bytes);
-          case RdbOutput payload -> wire.word(payload.array(), payload.size());
-          default -> wire.word(word.toString());
-        }
-      }
+      connection.send(words);
     } catch (IOException e) {
       throw lost(e);
     }
@@ -69,69 +59,46 @@ final class NodeClient implements Closeable {
 
   void flush() throws IOException {
     try {
-      wire.flush();
+      connection.flush();
     } catch (IOException e) {
       throw lost(e);
     }
   }
 
   /** Waits for the next reply. */
-  @Nullable Object reply() throws IOException {
+  Object reply() throws IOException {
     try {
-      return read(0);
+      return connection.receive();
+    } catch (ProtocolException e) {
+      throw new TransferException(address + " does not speak RESP: " + e.getMessage(), e);
     } catch (IOException e) {
       throw lost(e);
-    } catch (NumberFormatException e) {
-      throw new TransferException(address + " does not speak RESP", e);
     }
   }
 
-  private @Nullable Object read(int depth) throws IOException {
-    String line = SnapshotTransfer.line(wire);
-    String rest = line.substring(1);
-    return switch (depth > DEPTH_MAX ? '?' : line.charAt(0)) {
-      case '+' -> rest;
-      case '-' -> new ReplyError(rest);
-      case ':' -> Long.valueOf(rest);
-      case '$' -> rest.equals("-1") ? null : bulk(Integer.parseInt(rest));
-      case '*' -> {
-        List<@Nullable Object> items = new ArrayList<>();
-        for (int left = Integer.parseInt(rest); left > 0; left--) {
-          items.add(read(depth + 1));
-        }
-        yield items;
-      }
-      default -> throw new IOException("the reply is not RESP");
-    };
-  }
-
-  private byte[] bulk(int length) throws IOException {
-    byte[] bytes = new byte[Math.clamp(length, 0, FIRST_READ)];
-    for (int at = 0; at < length; ) {
-      if (at == bytes.length) {
-        bytes = Arrays.copyOf(bytes, (int) Math.min(length, 2L * at));
-      }
-      int n = wire.read(bytes, at, bytes.length - at);
-      if (n < 0) {
-        throw new EOFException();
-      }
-      at += n;
+  /** Waits for the reply to PSYNC, and reads nothing after it. */
+  String syncReply() throws IOException {
+    String line;
+    try {
+      line = SnapshotTransfer.line(connection.wire());
+    } catch (IOException e) {
+      throw lost(e);
     }
-    if (!wire.line().isEmpty()) {
-      throw new IOException("the reply is not RESP");
+    if (!line.startsWith("+")) {
+      throw refusal("PSYNC", new ReplyError(line.substring(1)));
     }
-    return bytes;
+    return line.substring(1);
   }
 
   /** Runs a command; its reply may be an error. */
-  @Nullable Object attempt(Object... words) throws IOException {
+  Object attempt(Object... words) throws IOException {
     send(words);
     flush();
     return reply();
   }
 
   /** Runs a command, and throws its error. */
-  @Nullable Object call(Object... words) throws IOException {
+  Object call(Object... words) throws IOException {
     Object reply = attempt(words);
     if (reply instanceof ReplyError error) {
       throw refusal(text(words[0]), error);
@@ -210,6 +177,6 @@ final class NodeClient implements Closeable {
 
   @Override
   public void close() {
-    wire.close();
+    connection.close();
   }
 }

@@ -22,7 +22,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the keys, functions and events of a file that a node has set aside to a cluster that has
+ * Sends the keys, functions and events of a file that a node has quarantined to a cluster that has
  * data of its own. Belongs to one thread.
  */
 public final class Reimport {
@@ -149,7 +149,7 @@ public final class Reimport {
       Object id =
           event.hasId()
               ? event.idBytes()
-              : "set-aside-" + event.timeMillis() + "-" + event.version();
+              : "quarantine-" + event.timeMillis() + "-" + event.version();
       EventRecord.Content content = event.content();
       appending.addAll(appendingCount++ == 0 ? List.of("EVENT.APPEND", stream) : List.of("EVENT"));
       appending.addAll(List.of(content.data(), "ID", id, "TYPE", content.type()));

@@ -110,7 +110,7 @@ public final class Restore {
    * Restores keys, functions, events and users, in this order: the first can be flushed again, and
    * the last may change the password.
    *
-   * @param allowsEviction whether the target may evict keys to make room
+   * @param allowsEviction whether the target may evict keys
    */
   public void into(Deployment target, UserRules.Mode userMode, boolean allowsEviction)
       throws IOException {

@@ -137,8 +137,9 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     ShardMap.of(primary, node.host(), node.port()).requireOwn(node);
     primary.call("REPLCONF", "capa", "eof", "capa", "psync2");
     var unused = primary.attempt("REPLCONF", "version", SnapshotTransfer.VALKEY_VERSION);
-    Object reply = primary.call("PSYNC", replicationId, offset < 0 ? -1 : offset + 1);
-    return NodeClient.text(reply).split(" ", -1);
+    primary.send("PSYNC", replicationId, offset < 0 ? -1 : offset + 1);
+    primary.flush();
+    return primary.syncReply().split(" ", -1);
   }
 
   private Disk.Input copy() throws IOException {
@@ -146,7 +147,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
     if (answer.length != 3) {
       throw new TransferException("the source does not send a snapshot: " + answer[0]);
     }
-    SnapshotTransfer transfer = SnapshotTransfer.begin(requireNonNull(link).wire, n -> {});
+    SnapshotTransfer transfer =
+        SnapshotTransfer.begin(requireNonNull(link).connection.wire(), n -> {});
     Disk.Input stream;
     writing.readLock().lock();
     try {
@@ -247,7 +249,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       }
       replicationId = answer.length > 1 ? answer[1] : replicationId;
       progress.say("Resumed without a gap, after " + lost.getMessage());
-      return SnapshotTransfer.stream(requireNonNull(link).wire, n -> {});
+      return SnapshotTransfer.stream(requireNonNull(link).connection.wire(), n -> {});
     }
     throw why;
   }

@@ -114,8 +114,7 @@ final class TargetStores {
 
   /** Gives the target a store of the source. One that it has already gets the source's options. */
   synchronized void add(CommandRouter router, StoreDefinition store) throws IOException {
-    Integer earlier = added.putIfAbsent(store.name(), store.number());
-    if (earlier != null) {
+    if (added.putIfAbsent(store.name(), store.number()) instanceof Integer earlier) {
       requireNumber(store, earlier);
       return;
     }

@@ -1,8 +1,9 @@
 package io.hydrion.cli.shell;
 
-import static io.hydrion.cli.shell.ShellSession.word;
+import static io.hydrion.cli.client.ShellSession.word;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.hydrion.cli.client.ShellSession;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.text.QuotedWords;
 import java.io.BufferedReader;

@@ -1,8 +1,6 @@
 /**
- * The client behind {@code hydrion cli}. {@code Prompt} edits lines, {@code Shell} runs them,
- * {@code ShellSession} follows redirects, and {@code ReplyPrinter} shows the replies. {@code
- * TableUpload} does the work of {@code hydrion table load}. All belong to one thread; only {@code
- * RespConnection} also has an event loop.
+ * The client behind {@code hydrion cli}. {@code Prompt} edits lines, {@code Shell} runs them, and
+ * {@code ReplyPrinter} shows the replies. All belong to one thread.
  */
 @NullMarked
 package io.hydrion.cli.shell;

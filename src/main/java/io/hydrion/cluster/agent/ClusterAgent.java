@@ -46,9 +46,8 @@ import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.BitSet;
-import java.util.HashMap;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +55,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -99,8 +97,6 @@ public final class ClusterAgent implements AutoCloseable {
   /** How much longer the grace period of a restarted node is: it connects with cold code. */
   private static final long REJOINING_NANOS = 2_000_000_000;
 
-  private static final int NAMED_MAX = 8;
-  private static final long LASTING_NANOS = 60_000_000_000L;
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
 
@@ -115,38 +111,6 @@ public final class ClusterAgent implements AutoCloseable {
    */
   public record Progress(
       long offset, boolean hasKeys, Set<String> inSync, boolean isSuspect, boolean acceptsLoss) {}
-
-  /** The life cycle. It only moves forward. */
-  private enum Phase {
-    /** It has had no lease since it started. */
-    STARTING,
-    SERVING,
-    /** It is shutting down, and has never had a lease. */
-    ABORTING,
-    /** It is shutting down, and waits for a replica to take over. */
-    LEAVING,
-    CLOSED;
-
-    Phase onLease() {
-      return this == STARTING ? SERVING : this;
-    }
-
-    Phase onShutdown() {
-      return switch (this) {
-        case STARTING -> ABORTING;
-        case SERVING -> LEAVING;
-        case ABORTING, LEAVING, CLOSED -> this;
-      };
-    }
-
-    boolean isShuttingDown() {
-      return this != STARTING && this != SERVING;
-    }
-
-    boolean hasServed() {
-      return this == SERVING || this == LEAVING;
-    }
-  }
 
   private final Settings settings;
   private final Clock clock;
@@ -167,13 +131,14 @@ public final class ClusterAgent implements AutoCloseable {
   private final Thread watch;
   private final Lease lease = new Lease();
   private final Watchdog watchdog = new Watchdog();
-  private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+
+  private final TopologyFeed feed = new TopologyFeed(this::topology);
+  private final LeaderContact contact;
+  private final AddressBook addresses;
+  private final Meetings meetings;
 
   /** Makes decisions; never blocks. */
   private final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
-
-  /** Calls the listeners, which may be slow. */
-  private final SerialExecutor delivery = new SerialExecutor("hydrion-topology");
 
   private final Membership membership;
   private final Heartbeats heartbeats;
@@ -187,23 +152,12 @@ public final class ClusterAgent implements AutoCloseable {
   private volatile NodeInfo info;
   private volatile Topology topology = Topology.EMPTY;
 
-  private volatile Phase phase = Phase.STARTING;
+  private volatile AgentPhase phase = AgentPhase.STARTING;
 
-  /** Whether the slots that this node brings are not in its new cluster yet. */
-  private volatile boolean isMoving;
-
-  /** The newest topology that the listeners have applied. */
-  private volatile Topology delivered = Topology.EMPTY;
-
-  private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
-  private volatile long healthNanos;
   private volatile long tickNanos;
 
   /** The part of this server that hangs; null: none. */
   private volatile @Nullable String stalled;
-
-  /** The leader that has answered last, by its address; null: none has, for a whole lease. */
-  private volatile @Nullable String leaderName;
 
   private volatile MetadataQuorum.@Nullable Service server;
 
@@ -214,7 +168,6 @@ public final class ClusterAgent implements AutoCloseable {
   private @Nullable Leader leadership;
 
   private boolean wasListed;
-  private final Map<String, Long> problemsDueNanos = new HashMap<>();
 
   /** Whether the topology may still call it a replica in sync for what it had before its start. */
   private boolean isSuspect = true;
@@ -285,6 +238,10 @@ public final class ClusterAgent implements AutoCloseable {
         bus.close();
       }
     }
+    contact = new LeaderContact(clock);
+    addresses =
+        new AddressBook(
+            id, gossip, membership, random, this::topology, this::lastKnown, this::reachedSeeds);
     voting =
         new Voters(
             id,
@@ -292,7 +249,7 @@ public final class ClusterAgent implements AutoCloseable {
             RaftEncryption.of(disk),
             bus,
             clock,
-            this::address,
+            addresses::address,
             membership::cluster,
             this::leaseMillis,
             this::accept);
@@ -308,7 +265,7 @@ public final class ClusterAgent implements AutoCloseable {
             random,
             this::leaseMillis,
             progress,
-            this::nearby,
+            addresses::nearby,
             this::followSuccessor);
     seeds =
         new Seeds(
@@ -322,8 +279,8 @@ public final class ClusterAgent implements AutoCloseable {
             voting,
             this::clearedLeadership,
             this::topology,
-            this::address,
-            this::anyAddress);
+            addresses::address,
+            () -> addresses.anyAddress(hasMajority()));
     proposals =
         new Proposals(
             bus,
@@ -339,7 +296,6 @@ public final class ClusterAgent implements AutoCloseable {
         Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(ClusterJson.write(topology)));
     bus.serve(Kind.REPORT, question -> loop.call(() -> answerReport(question)));
     bus.serve(Kind.GOSSIP, this::onGossip);
-    bus.serve(Kind.MEET, question -> loop.call(() -> answerMeeting(question)));
     bus.serve(Kind.PROPOSE, proposals::answer);
     bus.serve(Kind.VOTE, voting::answer);
     tickNanos = clock.nanos();
@@ -347,13 +303,11 @@ public final class ClusterAgent implements AutoCloseable {
     watchdog.add(
         new Watchdog.Part(
             "The log of its voter", voting::oldestProposal, () -> Watchdog.DISK_TIMEOUT_MILLIS));
-    String own = membership.cluster();
-    if (own != null && Voter.isIn(directory, UUID.fromString(own))) {
+    if (membership.cluster() instanceof String own && Voter.isIn(directory, UUID.fromString(own))) {
       voting.start(own, Voter.Start.CONTINUE);
     }
     gossip.start();
     announcedNanos = clock.nanos();
-
     discovery =
         new Discovery(id, file, membership, bus, gossip, seeds, loop, this::joinFirst, this::found);
     merger =
@@ -365,14 +319,28 @@ public final class ClusterAgent implements AutoCloseable {
             loop,
             () ->
                 new Home(
-                    isMoving ? null : membership.cluster(),
+                    feed.isHeld() ? null : membership.cluster(),
                     topology,
                     membership.isDetached(),
                     stage()),
             this::move);
+    meetings = new Meetings(bus, gossip, membership, merger, loop, this::metadata, this::topology);
+    bus.serve(Kind.MEET, question -> loop.call(() -> meetings.answer(question)));
     bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
+  }
+
+  private Topology lastKnown() {
+    return recovery.lastKnown();
+  }
+
+  private Collection<MemberMetadata> reachedSeeds() {
+    return seeds.reached();
+  }
+
+  Meetings meetings() {
+    return meetings;
   }
 
   private boolean hasMemberAt(InetAddress address) {
@@ -398,7 +366,7 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
-  private synchronized void advance(UnaryOperator<Phase> transition) {
+  private synchronized void advance(UnaryOperator<AgentPhase> transition) {
     phase = transition.apply(phase);
   }
 
@@ -470,7 +438,7 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   void onChange(Consumer<Topology> listener) {
-    listeners.add(listener);
+    feed.add(listener);
   }
 
   boolean hasMajority() {
@@ -478,7 +446,7 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   boolean isStarting() {
-    return phase == Phase.STARTING;
+    return phase == AgentPhase.STARTING;
   }
 
   boolean isInGracePeriod() {
@@ -501,21 +469,7 @@ public final class ClusterAgent implements AutoCloseable {
           released = new CompletableFuture<>();
         }
       }
-      delivery.execute(this::deliver);
-    }
-  }
-
-  private void deliver() {
-    Topology newest = topology;
-    if (newest != delivered && newest.epoch() > 0 && !isMoving) {
-      for (Consumer<Topology> listener : listeners) {
-        try {
-          listener.accept(newest);
-        } catch (RuntimeException e) {
-          LOG.error("Topology {} could not be applied", newest.epoch(), e);
-        }
-      }
-      delivered = newest;
+      feed.signal();
     }
   }
 
@@ -542,7 +496,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   private CompletableFuture<byte[]> ask(
       String node, Kind kind, byte[] question, long timeoutMillis) {
-    String address = address(node);
+    String address = addresses.address(node);
     return address == null
         ? CompletableFuture.failedFuture(new IOException(node + " is not there"))
         : bus.ask(address, kind, question, timeoutMillis);
@@ -561,9 +515,9 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   ClusterHealth health() {
-    boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
+    boolean isFresh = contact.silentMillis() < leaseMillis();
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
-    ClusterHealth known = isFresh ? health : ClusterHealth.NO_LEADER;
+    ClusterHealth known = isFresh ? contact.health() : ClusterHealth.NO_LEADER;
     if (seeds.problem() instanceof String problem && recovery.lastKnown().slots().isEmpty()) {
       known = isFresh ? known.with(problem) : ClusterHealth.withoutLeader(problem);
     }
@@ -573,18 +527,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Why this node has no lease, as a clause. */
   String leaseProblem() {
-    if (stalled != null) {
-      return "it is stalled";
-    } else if (leaderName instanceof String leader) {
-      return "the leader " + leader + " has not given it a lease";
-    }
-    List<String> others =
-        recovery.lastKnown().nodes().stream()
-            .filter(node -> !node.id().equals(id))
-            .map(node -> node.info().busAddress())
-            .limit(NAMED_MAX)
-            .toList();
-    return "it reaches no leader" + (others.isEmpty() ? "" : " among " + String.join(", ", others));
+    return stalled != null ? "it is stalled" : contact.leaseProblem(id, lastKnown());
   }
 
   List<MetadataQuorum.Link> links() {
@@ -600,16 +543,10 @@ public final class ClusterAgent implements AutoCloseable {
       if (checkStall(now)) {
         return;
       }
-      if (leaderName != null && now - healthNanos > TimeUnit.MILLISECONDS.toNanos(leaseMillis())) {
-        LOG.warn(
-            "This node has lost the leader {}: it has not answered for {} ms",
-            leaderName,
-            leaseMillis());
-        leaderName = null;
-      }
+      contact.check(leaseMillis());
       recovery.watch();
       voting.watch(now);
-      if (phase == Phase.STARTING && progress.get().offset() == Heartbeat.LOADING) {
+      if (phase == AgentPhase.STARTING && progress.get().offset() == Heartbeat.LOADING) {
         lease.beginGracePeriod(isNew ? now : now + REJOINING_NANOS);
       }
       String own = membership.cluster();
@@ -625,7 +562,9 @@ public final class ClusterAgent implements AutoCloseable {
       if (now - announcedNanos > ANNOUNCE_NANOS) {
         announcedNanos = now;
         gossip.update(metadata());
-        contactMissing();
+        if (leadership != null) {
+          addresses.contactMissing();
+        }
       }
       if (phase.isShuttingDown() && (!hasSuccessor() || heartbeats.leader() == null)) {
         replaced.complete(null);
@@ -682,7 +621,7 @@ public final class ClusterAgent implements AutoCloseable {
   /** A node that has lost its leader must find the next one before its lease ends. */
   private long tickMillis() {
     long usual = Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX);
-    boolean isUnanswered = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - healthNanos) > 2 * usual;
+    boolean isUnanswered = contact.silentMillis() > 2 * usual;
     return isUnanswered && isInGracePeriod() ? usual / HASTE : usual;
   }
 
@@ -698,20 +637,6 @@ public final class ClusterAgent implements AutoCloseable {
     }
     Progress current = progress.get();
     return current.offset() == Heartbeat.LOADING || current.hasKeys();
-  }
-
-  /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
-  private void contactMissing() {
-    if (leadership != null) {
-      List<Node> missing =
-          topology.nodes().stream()
-              .filter(node -> !node.id().equals(id) && gossip.find(node.id()) == null)
-              .toList();
-      if (!missing.isEmpty()) {
-        Node node = missing.get(random.nextInt(missing.size()));
-        gossip.greet(node.id(), node.busAddress());
-      }
-    }
   }
 
   /** Publishes the file of this node, the leader, as the shared cluster file. */
@@ -767,7 +692,7 @@ public final class ClusterAgent implements AutoCloseable {
       lead(); // steps down
       heartbeats.forgetLeader();
       lease.end();
-      isMoving = true;
+      feed.hold();
       broughtSlots = broughtSlots == null ? slots : broughtSlots; // it may move twice in a row
       synchronized (this) {
         topology = Topology.EMPTY;
@@ -800,53 +725,11 @@ public final class ClusterAgent implements AutoCloseable {
     heartbeats.forgetLeader();
   }
 
-  CompletableFuture<Void> meet(String host, int port, int busPort) {
-    String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
-    return bus.ask(address, Kind.MEET, ClusterJson.write(metadata()), ANSWER_MILLIS)
-        .thenCompose(json -> loop.call(() -> acceptMeeting(json)))
-        .thenCompose(other -> merger.awaitUnion(other.id(), address));
-  }
-
-  private byte[] answerMeeting(byte[] question) throws IOException {
-    acceptMeeting(question);
-    return ClusterJson.write(metadata());
-  }
-
-  /**
-   * Reads the metadata of the other node of a CLUSTER MEET, which undoes a removal from its
-   * cluster.
-   */
-  private MemberMetadata acceptMeeting(byte[] json) throws IOException {
-    MemberMetadata other = ClusterJson.read(json, MemberMetadata.class);
-    String theirs = other.cluster();
-    if (theirs != null && membership.invite(theirs)) {
-      gossip.greet(other.id(), other.address());
-    } else if (theirs != null && theirs.equals(membership.cluster()) && topology.node(id) == null) {
-      membership.join(theirs);
-    }
-    return other;
-  }
-
   private CompletableFuture<byte[]> onGossip(byte[] labeled) {
     byte[] message = membership.admit(labeled);
     return message == null
         ? CompletableFuture.completedFuture(new byte[0])
         : gossip.receive(message);
-  }
-
-  /** The bus address of a node: where gossip or the seeds have seen it, or the topology has it. */
-  private @Nullable String address(String node) {
-    MemberMetadata metadata = gossip.find(node);
-    if (metadata != null) {
-      return metadata.address();
-    }
-    for (MemberMetadata seed : seeds.reached()) {
-      if (seed.id().equals(node)) {
-        return seed.address();
-      }
-    }
-    Node listed = topology.node(node);
-    return listed == null ? null : listed.busAddress();
   }
 
   // ---- leading
@@ -920,32 +803,6 @@ public final class ClusterAgent implements AutoCloseable {
         });
   }
 
-  /**
-   * The address of any node of this cluster: it may know the leader. Nodes that have moved may have
-   * found only each other, so one without a lease to lose also tries those that gossip has lost.
-   */
-  private @Nullable String anyAddress() {
-    Map<String, String> byId = new HashMap<>();
-    nearby()
-        .filter(
-            other ->
-                !other.id().equals(id) && Objects.equals(other.cluster(), membership.cluster()))
-        .forEach(other -> byId.put(other.id(), other.address()));
-    if (byId.isEmpty() || !hasMajority()) {
-      for (Node node : recovery.lastKnown().nodes()) {
-        byId.putIfAbsent(node.id(), node.busAddress());
-      }
-      byId.remove(id);
-    }
-    List<String> others = List.copyOf(byId.values());
-    return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
-  }
-
-  /** The nodes that gossip or the seeds have found. */
-  private Stream<MemberMetadata> nearby() {
-    return Stream.concat(gossip.others().stream(), seeds.reached().stream());
-  }
-
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
     recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
@@ -956,38 +813,15 @@ public final class ClusterAgent implements AutoCloseable {
     if (verdict.leaseNanos() > 0 && self != null) { // so its topology is the newest
       isSuspect &= self.isInSync();
     }
-    healthNanos = clock.nanos();
-    if (heartbeats.lastAnswered() instanceof String leader
-        && topology.node(leader) instanceof Node node
-        && !node.info().address().equals(leaderName)) {
-      leaderName = node.info().address();
-      LOG.info("The leader is {} ({})", leader, leaderName);
-    }
-    ClusterHealth told = verdict.health();
-    if (told != null) {
-      lastingProblems(told.problems()).forEach(LOG::warn);
-      health = told;
-    }
+    contact.answered(
+        heartbeats.lastAnswered() instanceof String leader ? topology.node(leader) : null,
+        verdict.health());
     claimBroughtSlots();
     try {
       updateMembership(verdict.isReleased());
     } catch (IOException e) {
       LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
     }
-  }
-
-  /** Those that have just outlasted a restart. Until then, their remedies would be bad advice. */
-  private List<String> lastingProblems(List<String> problems) {
-    long now = clock.nanos();
-    problemsDueNanos.keySet().retainAll(problems);
-    List<String> due = new ArrayList<>();
-    for (String problem : problems) {
-      if (problemsDueNanos.computeIfAbsent(problem, any -> now + LASTING_NANOS) <= now) {
-        problemsDueNanos.put(problem, Long.MAX_VALUE);
-        due.add(problem);
-      }
-    }
-    return due;
   }
 
   /** Runs only after an answer of the leader: a voter's old log may show an earlier removal. */
@@ -1016,10 +850,10 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
   private void renew(long askedNanos, long leaseNanos) {
-    if (leaseNanos <= 0 || (!phase.isShuttingDown() && (hasMajority() || delivered == topology))) {
+    if (leaseNanos <= 0 || (!phase.isShuttingDown() && (hasMajority() || feed.isCurrent()))) {
       lease.renew(askedNanos, leaseNanos);
       if (leaseNanos > 0) {
-        advance(Phase::onLease);
+        advance(AgentPhase::onLease);
       }
     }
   }
@@ -1035,7 +869,7 @@ public final class ClusterAgent implements AutoCloseable {
     BitSet free = (BitSet) slots.clone();
     slots.stream().filter(slot -> current.owner(slot) != null).forEach(free::clear);
     if (free.isEmpty()) {
-      endMove();
+      feed.release();
     } else {
       propose(new TopologyChange.Assign(free, id, true))
           .whenComplete(
@@ -1043,15 +877,9 @@ public final class ClusterAgent implements AutoCloseable {
                 if (failure != null) {
                   LOG.warn("This node's slots were not accepted: {}", failure.toString());
                 }
-                endMove();
+                feed.release();
               });
     }
-  }
-
-  /** Shows the new cluster to clients, now that it is complete. */
-  private void endMove() {
-    isMoving = false;
-    delivery.execute(this::deliver);
   }
 
   // ---- proposals
@@ -1071,7 +899,7 @@ public final class ClusterAgent implements AutoCloseable {
     Node self = topology.node(id);
     if (self == null ? topology.left().contains(id) : self.info().equals(info)) {
       result.complete(topology);
-    } else if (phase != Phase.CLOSED) {
+    } else if (phase != AgentPhase.CLOSED) {
       var unused = loop.schedule(() -> awaitSelf(result), RETRY_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
@@ -1095,8 +923,7 @@ public final class ClusterAgent implements AutoCloseable {
   void reset(String nextId) throws IOException {
     membership.reset(nextId, topology.epoch() > 0 && topology.nodes().isEmpty());
     close();
-    String own = membership.cluster();
-    if (own != null) {
+    if (membership.cluster() instanceof String own) {
       Voter.delete(directory, UUID.fromString(own));
     }
   }
@@ -1121,13 +948,13 @@ public final class ClusterAgent implements AutoCloseable {
   /** Stops serving, and waits a little until others have taken over its slots and leadership. */
   @Override
   public void close() {
-    if (phase == Phase.CLOSED) {
+    if (phase == AgentPhase.CLOSED) {
       return;
     }
     loop.execute(
         () -> {
           lease.end();
-          advance(Phase::onShutdown);
+          advance(AgentPhase::onShutdown);
           report(clock.nanos());
         });
     replaced.completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS).join();
@@ -1136,10 +963,10 @@ public final class ClusterAgent implements AutoCloseable {
         .exceptionally(failure -> null) // the others hold an election
         .completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS)
         .join();
-    advance(any -> Phase.CLOSED);
+    advance(any -> AgentPhase.CLOSED);
     watch.interrupt();
     loop.shutdown();
-    delivery.shutdown();
+    feed.close();
     gossip.close();
     voting.close();
     topologyFile.close();

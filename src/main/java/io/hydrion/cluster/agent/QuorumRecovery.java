@@ -58,7 +58,7 @@ final class QuorumRecovery {
   private static final long PROBE_NANOS = 1_000_000_000;
 
   /** How long an election may take, beyond the absence, before a recovery gives up. */
-  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
    * What a node knows of its cluster.
@@ -262,7 +262,7 @@ final class QuorumRecovery {
         return offsets;
       }
       String obstacle = obstacle(own, survivors.values());
-      if (clock.nanos() - began > absenceNanos() + PATIENCE_NANOS) {
+      if (clock.nanos() - began > absenceNanos() + TIMEOUT_NANOS) {
         throw new IOException(Objects.requireNonNullElse(obstacle, "no leader has been found"));
       } else if (obstacle == null) {
         replace(survivors);

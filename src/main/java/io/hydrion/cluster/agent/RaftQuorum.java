@@ -143,7 +143,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   @Override
   public CompletableFuture<Void> meet(String host, int port, int busPort) {
-    return current.meet(host, port, busPort);
+    return current.meetings().meet(host, port, busPort);
   }
 
   @Override

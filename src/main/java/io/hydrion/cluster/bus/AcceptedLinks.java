@@ -19,7 +19,7 @@ final class AcceptedLinks {
   /** A handshake takes one round trip, so the oldest gives way. */
   static final int HANDSHAKES_MAX = 256;
 
-  /** Has room for three of the longest messages at once. */
+  /** Has space for three of the longest messages at once. */
   static final long BYTES_MAX = 64L << 20;
 
   /** What an idle connection takes. */

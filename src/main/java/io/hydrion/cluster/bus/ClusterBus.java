@@ -373,11 +373,8 @@ public final class ClusterBus implements AutoCloseable {
     }
     ClusterVersions theirs;
     try {
-      theirs =
-          words.length < 3
-              ? new ClusterVersions(ClusterVersions.FIRST, ClusterVersions.FIRST)
-              : new ClusterVersions(Integer.parseInt(words[1]), Integer.parseInt(words[2]));
-    } catch (IllegalArgumentException e) {
+      theirs = new ClusterVersions(Integer.parseInt(words[1]), Integer.parseInt(words[2]));
+    } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
       throw new CorruptedFrameException("a name with malformed versions", e);
     }
     if (!versions.overlaps(theirs)) {
@@ -398,8 +395,7 @@ public final class ClusterBus implements AutoCloseable {
     List<Link> links = new ArrayList<>();
     peers.forEach(
         (channel, peer) -> {
-          ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
-          if (unsent != null) {
+          if (channel.unsafe().outboundBuffer() instanceof ChannelOutboundBuffer unsent) {
             links.add(
                 new Link(
                     peer.id, peer.isOutgoing, peer.sinceMillis, unsent.totalPendingWriteBytes()));
@@ -475,8 +471,7 @@ public final class ClusterBus implements AutoCloseable {
       channel.writeAndFlush(
           frame(channel, Kind.FAILURE, number, String.valueOf(failure).getBytes(UTF_8)));
     }
-    Frames frames = channel.pipeline().get(Frames.class);
-    if (frames != null && !channel.isWritable()) {
+    if (channel.pipeline().get(Frames.class) instanceof Frames frames && !channel.isWritable()) {
       channel.eventLoop().execute(() -> frames.report(channel));
     }
   }

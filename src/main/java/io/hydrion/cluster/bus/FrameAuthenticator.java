@@ -41,7 +41,7 @@ final class FrameAuthenticator extends ChannelDuplexHandler {
   }
 
   /**
-   * Takes a whole frame, without its length; the decoder has checked that it has room for a tag.
+   * Takes a whole frame, without its length; the decoder has checked that it has space for a tag.
    */
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {

@@ -60,17 +60,17 @@ public final class Placement {
         own.set(slot);
       }
     }
-    Map<String, Integer> room = room(topology, primaries, placed, open.cardinality());
+    Map<String, Integer> quota = quota(topology, primaries, placed, open.cardinality());
     String[] ring = ring(primaries);
-    keep(topology, open, placed, room, ring, true);
-    keep(topology, open, placed, room, ring, false);
+    keep(topology, open, placed, quota, ring, true);
+    keep(topology, open, placed, quota, ring, false);
     int at = 0; // earlier nodes are full, and stay so
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
       at = Math.max(at, slot);
-      while (room.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
+      while (quota.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
         at++;
       }
-      take(slot, ring[at % Slots.COUNT], placed, room);
+      take(slot, ring[at % Slots.COUNT], placed, quota);
     }
     return placed;
   }
@@ -111,28 +111,28 @@ public final class Placement {
       Topology topology,
       BitSet open,
       Map<String, BitSet> placed,
-      Map<String, Integer> room,
+      Map<String, Integer> quota,
       String[] ring,
       boolean onlyFirstChoice) {
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
       Node owner = topology.owner(slot);
       if (owner != null
-          && room.getOrDefault(owner.id(), 0) > 0
+          && quota.getOrDefault(owner.id(), 0) > 0
           && (!onlyFirstChoice || owner.id().equals(ring[slot]))) {
-        take(slot, owner.id(), placed, room);
+        take(slot, owner.id(), placed, quota);
         open.clear(slot);
       }
     }
   }
 
   private static void take(
-      int slot, String id, Map<String, BitSet> placed, Map<String, Integer> room) {
+      int slot, String id, Map<String, BitSet> placed, Map<String, Integer> quota) {
     requireNonNull(placed.get(id)).set(slot);
-    room.merge(id, -1, Integer::sum);
+    quota.merge(id, -1, Integer::sum);
   }
 
   /** How many open slots each node gets, so that its load is like that of the others. */
-  private static Map<String, Integer> room(
+  private static Map<String, Integer> quota(
       Topology topology, Collection<Node> primaries, Map<String, BitSet> placed, int open) {
     record Share(String id, int weight, int slots) {
       double loadWithNext() {
@@ -154,13 +154,13 @@ public final class Placement {
               node.info().weight(),
               requireNonNull(placed.get(node.id())).cardinality()));
     }
-    Map<String, Integer> room = new HashMap<>();
+    Map<String, Integer> quota = new HashMap<>();
     for (int i = 0; i < open; i++) {
       Share least = shares.remove();
-      room.merge(least.id, 1, Integer::sum);
+      quota.merge(least.id, 1, Integer::sum);
       shares.add(new Share(least.id, least.weight, least.slots + 1));
     }
-    return room;
+    return quota;
   }
 
   /** For each slot the first choice: the primary whose virtual node is next. */

@@ -33,7 +33,7 @@ final class OrphanKeyCleaner {
    * Deletes keys, once the cluster has agreed that their slots will not be handed over to this
    * node.
    *
-   * @param areCopies whether another node is known to have them; if not, they are set aside
+   * @param areCopies whether another node is known to have them; if not, they are quarantined
    */
   static void abandon(MigrationContext server, BitSet slots, boolean areCopies) {
     String error =
@@ -42,7 +42,7 @@ final class OrphanKeyCleaner {
       BitSet stale = (BitSet) slots.clone();
       stale.and(server.cluster().view().topology().copies(server.cluster().id()).stale());
       try {
-        setAside(server, stale);
+        quarantine(server, stale);
       } catch (IOException e) {
         error = e.toString();
       }
@@ -55,14 +55,14 @@ final class OrphanKeyCleaner {
     }
   }
 
-  /** Sets aside the keys of slots that this node does not own, if there are any. */
-  static void setAside(MigrationContext server, BitSet slots) throws IOException {
+  /** Quarantines the keys of slots that this node does not own, if there are any. */
+  static void quarantine(MigrationContext server, BitSet slots) throws IOException {
     BitSet found = withKeys(server, slots.stream());
     found.andNot(server.replication().copiedSlots());
     if (!found.isEmpty()) {
       server
           .replication()
-          .setAside()
+          .quarantine()
           .save("leftover-keys", found, nothing -> {}, server.cluster()::isClosed);
     }
   }

@@ -133,8 +133,7 @@ public final class SlotExport {
       worked = true; // perhaps: the other node will learn it from the topology
       throw new IOException(e.getMessage(), e);
     } finally {
-      BacklogReader opened = tail;
-      if (opened != null) {
+      if (tail instanceof BacklogReader opened) {
         opened.close();
       }
       if (!worked) {
@@ -290,8 +289,7 @@ public final class SlotExport {
       } else { // the new node tells whether it still has everything
         transfer(Kind.COMMANDS, new byte[0]);
       }
-      String refusal = server.cluster().commitMigration(change);
-      if (refusal != null) {
+      if (server.cluster().commitMigration(change) instanceof String refusal) {
         throw new IOException(refusal);
       }
       server.context().keyspace().hide(slots, true);

@@ -6,6 +6,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -46,7 +47,7 @@ final class SlotFilter implements RecordedCommands.Target {
     this.slots = slots;
     this.out = out;
     worker = Worker.replaying(context);
-    session = new Session(0, new NoOutput(), "?:0", "?:0", true, false, context.clock().millis());
+    session = new Session(0, new NoOutput(), SessionAddresses.NONE, context.clock().millis());
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
     commands = new RecordedCommands(context, worker, session);
@@ -65,8 +66,7 @@ final class SlotFilter implements RecordedCommands.Target {
     end += bytes.length;
     next = 0;
     int rest = commands.read(buffer, 0, end, this);
-    String error = session.decoder().error();
-    if (error != null) {
+    if (session.decoder().error() instanceof String error) {
       throw new IOException("the stream of changes has what is no command: " + error);
     }
     System.arraycopy(buffer, rest, buffer, 0, end - rest);
@@ -80,7 +80,7 @@ final class SlotFilter implements RecordedCommands.Target {
     long wanted = session.decoder().bufferLength(0, needed);
     byte[] larger = wanted > Integer.MAX_VALUE - 128 ? null : Heap.tryBytes((int) wanted);
     if (larger == null) {
-      throw new IOException("no room on the heap for a change of " + needed + " bytes or more");
+      throw new IOException("the heap is too full for a change of " + needed + " bytes or more");
     }
     System.arraycopy(buffer, 0, larger, 0, end);
     buffer = larger;

@@ -7,6 +7,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.NamedStore;
@@ -57,8 +58,7 @@ final class SlotImport {
     lastContactMillis = now();
     worker = new Worker(server.context());
     Session session =
-        new Session(
-            0, new NoOutput(), "?:0", "?:0", true, false, server.context().clock().millis());
+        new Session(0, new NoOutput(), SessionAddresses.NONE, server.context().clock().millis());
     session.decoder().setAuthenticated(true);
     applier =
         new ReplicationApplier(
@@ -141,8 +141,7 @@ final class SlotImport {
   }
 
   private void receive(byte[] commands) throws IOException {
-    String error = server.context().flags().writeError();
-    if (error != null) {
+    if (server.context().flags().writeError() instanceof String error) {
       throw new IOException(error);
     } else if (!server.eviction().evictToLimit(worker)) {
       throw new IOException("used memory is above maxmemory");
@@ -177,8 +176,7 @@ final class SlotImport {
    * @param wasSaved whether the other node has these keys on disk, so that this one must too
    */
   private void settle(boolean wasSaved) throws IOException {
-    AppendLog log = server.context().journal().log();
-    if (log != null) {
+    if (server.context().journal().log() instanceof AppendLog log) {
       server.durability().await(log.appendedPosition());
     } else if (wasSaved && !server.rdbSaver().saveAfterOthers()) {
       throw new IOException("the keys cannot be saved here");
@@ -232,7 +230,7 @@ final class SlotImport {
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
     }
-    OrphanKeyCleaner.setAside(server, slots);
+    OrphanKeyCleaner.quarantine(server, slots);
     SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
     removal.removeAll(slots, slot -> true);
     removal.close();

@@ -495,8 +495,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private synchronized SlotImport importOf(MigrationMessage message) throws IOException {
-    SlotImport known = imports.get(message.move());
-    if (known != null) {
+    if (imports.get(message.move()) instanceof SlotImport known) {
       return known;
     } else if (message.kind() != Kind.BEGIN) {
       throw new IOException("this move has ended, or never begun");
@@ -555,7 +554,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     Node self = cluster.view().self();
     if (isClosed
         || !sweeping.isEmpty()
-        || server.replication().setAside().isBackingOff()
+        || server.replication().quarantine().isBackingOff()
         || self == null
         || !self.isPrimary()
         || !cluster.hasMajority()) {
@@ -563,8 +562,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
     BitSet slots = OrphanKeyCleaner.find(server);
     imports.values().forEach(slotImport -> slots.andNot(slotImport.slots()));
-    SlotExport leaving = export;
-    if (leaving != null) {
+    if (export instanceof SlotExport leaving) {
       slots.andNot(leaving.slots());
     }
     if (!slots.isEmpty()) {
@@ -770,8 +768,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     }
-    Node successor = successor();
-    if (successor != null) {
+    if (successor() instanceof Node successor) {
       try {
         new Switchover(server).transferRole(successor.id());
       } catch (IOException e) {
@@ -847,8 +844,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     synchronized (this) {
       isClosed = true;
     }
-    SlotExport leaving = export;
-    if (leaving != null) {
+    if (export instanceof SlotExport leaving) {
       leaving.abort(); // an interrupt would close the append log
     }
   }

@@ -65,17 +65,19 @@ public final class SlotRemoval {
       Entry entry = new Entry();
       do {
         long next =
-            partition.scan(
-                slot,
-                cursor,
-                entry,
-                key -> {
-                  if (key.keyLength() > COPIED_MAX) {
-                    uncopied.add(key.element());
-                  } else {
-                    keys.add(key.bytes(), key.storedKeyOffset(), key.keyLength());
-                  }
-                });
+            partition
+                .scanner()
+                .scan(
+                    slot,
+                    cursor,
+                    entry,
+                    key -> {
+                      if (key.keyLength() > COPIED_MAX) {
+                        uncopied.add(key.element());
+                      } else {
+                        keys.add(key.bytes(), key.storedKeyOffset(), key.keyLength());
+                      }
+                    });
         cursor = keys.hasOverflowed() ? cursor : next;
       } while (cursor != 0
           && keys.size() < KEYS_PER_STEP
@@ -84,7 +86,7 @@ public final class SlotRemoval {
       Database db = worker.request().db();
       db.select(database);
       for (int i = 0; i < uncopied.size(); i++) {
-        if (partition.findAgain(entry, slot, uncopied.getLong(i))) {
+        if (partition.scanner().findAgain(entry, slot, uncopied.getLong(i))) {
           db.signalMoved(entry);
           partition.delete(entry);
         }

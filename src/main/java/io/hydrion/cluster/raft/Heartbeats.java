@@ -38,16 +38,16 @@ public final class Heartbeats {
    * A report.
    *
    * @param diskProblem see {@link Voters#problem}
-   * @param refusesWrites whether it does so because of its disk; null from older builds
-   * @param problems all that the node has, for the status; null from older builds
+   * @param refusesWrites whether it does so because of its disk
+   * @param problems all that the node has, for the status
    */
   private record Request(
       String cluster,
       Heartbeat report,
       boolean wantsOffsets,
       @Nullable String diskProblem,
-      @Nullable Boolean refusesWrites,
-      @Nullable List<String> problems) {}
+      boolean refusesWrites,
+      List<String> problems) {}
 
   /**
    * The response to a report.
@@ -180,8 +180,7 @@ public final class Heartbeats {
           }
           then.accept(verdict);
         };
-    Leader leading = leadership.get();
-    if (leading != null) {
+    if (leadership.get() instanceof Leader leading) {
       refuted = null;
       lastAnswered = id;
       take.accept(judge(leading, request.get()));
@@ -251,8 +250,8 @@ public final class Heartbeats {
     leading.onProblems(
         question.report.id(),
         question.diskProblem == null,
-        Boolean.TRUE.equals(question.refusesWrites),
-        Objects.requireNonNullElse(question.problems, List.of()));
+        question.refusesWrites,
+        question.problems);
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

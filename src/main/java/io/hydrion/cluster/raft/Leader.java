@@ -226,7 +226,6 @@ public final class Leader {
                     () -> {
                       if (failure != null) {
                         LOG.debug("{} was not accepted: {}", change, failure.toString());
-
                       } else if (!(change instanceof TopologyChange.InSync)) {
                         LOG.info(withAddresses(change.describe()));
                       }

@@ -58,8 +58,7 @@ public final class Proposals {
   }
 
   private void propose(TopologyChange change, CompletableFuture<Topology> result, long began) {
-    Leader leading = leadership.get();
-    if (leading != null) {
+    if (leadership.get() instanceof Leader leading) {
       Leader.pass(leading.propose(change), result);
       return;
     }

@@ -16,7 +16,7 @@ import java.util.UUID;
  * Keeps a voter from forgetting a term. On a full disk, Ratis replaces its file with the term and
  * the vote by an empty one, or goes on in a term that it has not saved. So the name of an empty
  * file, such as {@code term-7}, has the highest term in which the voter has spoken or led: renaming
- * needs no room. Thread-safe.
+ * needs no space. Thread-safe.
  */
 final class TermGuard {
   private static final String MARK = "term-";

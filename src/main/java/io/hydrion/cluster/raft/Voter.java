@@ -129,8 +129,8 @@ public final class Voter implements AutoCloseable {
     }
   }
 
-  /** Fails if a directory has no room for a voter to extend its log. */
-  static void requireRoom(Path directory) throws IOException {
+  /** Fails if a directory has no space for a voter to extend its log. */
+  static void requireSpace(Path directory) throws IOException {
     // Some file systems report no space, and root may use more than they report.
     if (directory.toFile().getUsableSpace() < BUFFER.getSize()) {
       Path probe = directory.resolve("voter-probe.tmp");

@@ -186,7 +186,7 @@ public final class Voters {
     }
   }
 
-  /** Restarts a voter that a disk error has stopped, from its own files, once there is room. */
+  /** Restarts a voter that a disk error has stopped, from its own files, once there is space. */
   synchronized void check() {
     Voter current = voter();
     if (current == null || isClosed) {
@@ -198,7 +198,7 @@ public final class Voters {
     checksSinceRestart = Math.min(checksSinceRestart + 1, 2 * BACKOFF_MAX);
     String found;
     try {
-      Voter.requireRoom(directory);
+      Voter.requireSpace(directory);
       if (damage != null && checksSinceRestart >= backoff) {
         restart(current);
       }
@@ -217,8 +217,7 @@ public final class Voters {
   }
 
   private @Nullable String diagnose(Voter current) {
-    Throwable error = current.diskError();
-    if (error != null) {
+    if (current.diskError() instanceof Throwable error) {
       return rootCause(error);
     }
     unsavedChecks = current.isAlive() && !current.hasSavedTerm() ? unsavedChecks + 1 : 0;
@@ -289,8 +288,7 @@ public final class Voters {
 
   /** Stops voting permanently; may take a while. */
   public synchronized void end(String of) {
-    Voter old = voter;
-    if (old != null && old.cluster().equals(of)) {
+    if (voter instanceof Voter old && old.cluster().equals(of)) {
       voter = null;
       old.close();
     }
@@ -359,8 +357,7 @@ public final class Voters {
   /** Stops the voter, and keeps its log. */
   public synchronized void close() {
     isClosed = true;
-    Voter current = voter;
-    if (current != null) {
+    if (voter instanceof Voter current) {
       current.close();
     }
   }

@@ -66,7 +66,7 @@ public record ClusterHealth(
   /** A node's own problem with its disk. */
   public static String diskProblem(String effect, String error) {
     return effect
-        + " because of its disk. Make room or repair it, and it goes on by itself. The error is "
+        + " because of its disk. Free space or repair it, and it goes on by itself. The error is "
         + error;
   }
 

@@ -5,16 +5,10 @@ package io.hydrion.cluster.topology;
  * says which messages, changes and fields all nodes understand; see {@link Topology#version}.
  */
 public record ClusterVersions(int oldest, int newest) {
-  /** What a message or a file without a version has. */
+  /** What a cluster has until it is upgraded. */
   public static final int FIRST = 1;
 
-  /** Adds {@link Node#departureOffset}. */
-  static final int DEPARTURE_OFFSETS = 2;
-
-  /** Adds the {@link StoreCatalog}, and the messages about stores and databases. */
-  public static final int STORES = 3;
-
-  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, STORES);
+  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, FIRST);
 
   public ClusterVersions {
     if (oldest < FIRST || newest < oldest) {

@@ -117,8 +117,7 @@ public final class LocalQuorum implements MetadataQuorum {
   /** Only renames the node: it has no other cluster to go to. */
   @Override
   public void reset(String id, String nextId) {
-    Service service = services.remove(id);
-    if (service != null) {
+    if (services.remove(id) instanceof Service service) {
       services.put(nextId, service);
     }
   }

@@ -2,7 +2,6 @@ package io.hydrion.cluster.topology;
 
 import io.hydrion.util.text.Printable;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The details that a node announces about itself, which may change.
@@ -29,25 +28,18 @@ public record NodeInfo(
     String zone,
     int weight,
     boolean refusesFailover,
-    @Nullable ClusterVersions versions) {
+    ClusterVersions versions) {
   /** Enough to tell a node from one that had its address before. Gossip repeats it often. */
   private static final int ID_PREFIX = 8;
 
   /** CLUSTER NODES and redirections show the names as they are. A lone port is a plain one. */
   public NodeInfo {
+    Objects.requireNonNull(versions);
     host = Printable.host(host);
     hostname = Printable.host(hostname);
     if (plainPort == 0 && tlsPort == 0) {
       plainPort = port;
     }
-    if (versions == null) {
-      versions = new ClusterVersions(ClusterVersions.FIRST, ClusterVersions.FIRST);
-    }
-  }
-
-  @Override
-  public ClusterVersions versions() {
-    return Objects.requireNonNull(versions); // only the constructor takes null
   }
 
   /** A node of this build. */

@@ -387,7 +387,7 @@ public final class Topology {
               put(
                   inSync.replicas().contains(node.id())
                       ? node.asReplica(inSync.primary(), true)
-                      : outOfSync(node, inSync.primary(), inSync.offset()));
+                      : node.outOfSync(inSync.primary(), inSync.offset()));
             }
           }
         }
@@ -461,11 +461,6 @@ public final class Topology {
 
     private void put(Node node) {
       nodes.put(node.id(), node);
-    }
-
-    private Node outOfSync(Node node, String primary, long offset) {
-      return node.outOfSync(
-          primary, before.version() < ClusterVersions.DEPARTURE_OFFSETS ? 0 : offset);
     }
 
     private BitSet slotsOf(String id) {
@@ -608,7 +603,7 @@ public final class Topology {
       String old = requireNonNull(node.primary());
       for (Node other : List.copyOf(nodes.values())) {
         if (other.id().equals(old) || old.equals(other.primary())) {
-          put(outOfSync(other, node.id(), offset));
+          put(other.outOfSync(node.id(), offset));
         }
       }
       copies.put(node.id(), copies(old));

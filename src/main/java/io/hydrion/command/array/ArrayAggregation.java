@@ -23,12 +23,8 @@ import org.jspecify.annotations.Nullable;
 public final class ArrayAggregation {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "AROP",
-                  -5,
-                  "array",
-                  "8.8.0",
-                  READONLY,
+          row("AROP", -5, "array", "8.8.0", READONLY)
+              .syntax(
                   "key start:integer end:integer"
                       + " operation=<SUM | MIN | MAX | AND | OR | XOR | MATCH value | USED>")
               .keys(1, 1, 1, "RO ACCESS")
@@ -76,11 +72,10 @@ public final class ArrayAggregation {
   private void run(RespWriter out) {
     ArrayIndex.check(request, 2);
     ArrayIndex.check(request, 3);
-    String error = parse();
-    if (error != null) {
+    if (parse() instanceof String error) {
       throw new CommandError(error);
     }
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     for (boolean more = range.first(); more; more = range.next()) {
@@ -120,8 +115,7 @@ public final class ArrayAggregation {
     } else if (len <= Bytes.LONG_TEXT_MAX && Buffers.isLong(a, off, len)) {
       add(Buffers.parseLong(a, off, len));
     } else {
-      LongDouble value = LongDouble.parse(a, off, len);
-      if (value != null) {
+      if (LongDouble.parse(a, off, len) instanceof LongDouble value) {
         add(asStored(value, a, off, len));
       }
     }

@@ -25,19 +25,15 @@ public final class ArrayCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Counts the elements of an array.")
-              .run((request, out) -> out.integer(request.db().array(request.readKey(1)).size())),
+              .run(
+                  (request, out) -> out.integer(request.values().array(request.readKey(1)).size())),
           row("ARDEL", -3, "array", "8.8.0", WRITE | FAST, "key index:integer [index:integer ...]")
               .keys(1, 1, 1, "RW DELETE")
               .complexity("O(N), N = indexes given")
               .summary("Removes the elements at given indexes of an array.")
               .run((request, out) -> removeAll(request, out, "ardel", false)),
-          row(
-                  "ARDELRANGE",
-                  -4,
-                  "array",
-                  "8.8.0",
-                  WRITE,
-                  "key range=<start:integer end:integer> [...]")
+          row("ARDELRANGE", -4, "array", "8.8.0", WRITE)
+              .syntax("key range=<start:integer end:integer> [...]")
               .keys(1, 1, 1, "RW DELETE")
               .complexity("O(N), N = elements in the ranges")
               .summary("Removes the elements in given ranges of an array.")
@@ -62,46 +58,26 @@ public final class ArrayCommands {
               .complexity("O(1)")
               .summary("Returns the highest index of an array, plus 1.")
               .run(ArrayCommands::span),
-          row(
-                  "ARMGET",
-                  -3,
-                  "array",
-                  "8.8.0",
-                  READONLY | FAST,
-                  "key index:integer [index:integer ...]")
+          row("ARMGET", -3, "array", "8.8.0", READONLY | FAST)
+              .syntax("key index:integer [index:integer ...]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = indexes given")
               .summary("Returns the elements at given indexes of an array.")
               .run(ArrayCommands::getMany),
-          row(
-                  "ARMSET",
-                  -4,
-                  "array",
-                  "8.8.0",
-                  WRITE | DENYOOM | FAST,
-                  "key data=<index:integer value> [...]")
+          row("ARMSET", -4, "array", "8.8.0", WRITE | DENYOOM | FAST)
+              .syntax("key data=<index:integer value> [...]")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = elements given")
               .summary("Sets the elements at given indexes of an array.")
               .run(ArrayCommands::setMany),
-          row(
-                  "ARSCAN",
-                  -4,
-                  "array",
-                  "8.8.0",
-                  READONLY,
-                  "key start:integer end:integer [LIMIT limit:integer]")
+          row("ARSCAN", -4, "array", "8.8.0", READONLY)
+              .syntax("key start:integer end:integer [LIMIT limit:integer]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = elements in the range")
               .summary("Returns the elements in a range of an array with their indexes.")
               .run(ArrayCommands::scan),
-          row(
-                  "ARSET",
-                  -4,
-                  "array",
-                  "8.8.0",
-                  WRITE | DENYOOM | FAST,
-                  "key index:integer value [value ...]")
+          row("ARSET", -4, "array", "8.8.0", WRITE | DENYOOM | FAST)
+              .syntax("key index:integer value [value ...]")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = elements given")
               .summary("Sets elements of an array from an index on.")
@@ -113,7 +89,7 @@ public final class ArrayCommands {
   private ArrayCommands() {}
 
   private static void span(Request request, RespWriter out) {
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     out.unsigned(array.span());
   }
 
@@ -127,13 +103,13 @@ public final class ArrayCommands {
   }
 
   private static void get(Request request, RespWriter out) {
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     ArrayIndex.check(request, 2);
     reply(out, array, ArrayIndex.get(request, 2));
   }
 
   private static void getMany(Request request, RespWriter out) {
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     ArrayIndex.checkAll(request, 2, 1);
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
@@ -143,7 +119,7 @@ public final class ArrayCommands {
 
   private static void getRange(Request request, RespWriter out) {
     ArrayIndex.checkAll(request, 2, 1);
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     long start = ArrayIndex.get(request, 2);
     long end = ArrayIndex.get(request, 3);
     boolean forward = Long.compareUnsigned(start, end) <= 0;
@@ -167,15 +143,14 @@ public final class ArrayCommands {
       if (!request.is(4, "limit")) {
         throw new CommandError(Errors.SYNTAX);
       }
-      String error = limitError(request, 5);
-      if (error != null) {
+      if (limitError(request, 5) instanceof String error) {
         throw new CommandError(error);
       }
       most = request.longAt(5);
     } else if (request.argc() != 4) {
       throw new CommandError(Errors.wrongArity("arscan"));
     }
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     long n = range.count(most);
@@ -206,7 +181,7 @@ public final class ArrayCommands {
       throw new CommandError("ERR array index overflow");
     }
     Entry entry = request.writeKey(1);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
     int done = 0;
@@ -225,7 +200,7 @@ public final class ArrayCommands {
     return array.put(index, request.buffer(i), request.offset(i), request.length(i));
   }
 
-  /** Elements that have been set are kept and logged even if there is no room for the rest. */
+  /** Elements that have been set are kept and logged even if there is no memory for the rest. */
   static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
     if (done > 0) {
       request.db().changedElements(entry, array, event, done);
@@ -238,7 +213,7 @@ public final class ArrayCommands {
     }
     ArrayIndex.checkAll(request, 2, 2);
     Entry entry = request.writeKey(1);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
     int done = 0;
@@ -264,7 +239,7 @@ public final class ArrayCommands {
   private static void removeAll(Request request, RespWriter out, String event, boolean areRanges) {
     ArrayIndex.checkAll(request, 2, 1);
     Entry entry = request.writeKey(1);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     long removed = 0;
     for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
       long from = ArrayIndex.get(request, i);
@@ -288,11 +263,10 @@ public final class ArrayCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     if (!isThere) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-
     long blocks = array.blockCount();
     out.map(isFull ? 12 : 7);
     replyStat(out, "count", array.size());

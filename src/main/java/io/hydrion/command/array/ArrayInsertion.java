@@ -54,7 +54,7 @@ public final class ArrayInsertion {
   private ArrayInsertion() {}
 
   private static void next(Request request, RespWriter out) {
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     if (array.nextIndex() == -1) {
       out.nil();
     } else {
@@ -68,7 +68,7 @@ public final class ArrayInsertion {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     if (isThere) {
       array.setNextIndex(ArrayIndex.get(request, 2));
       request.db().changedElements(entry, array, "arseek");
@@ -78,7 +78,7 @@ public final class ArrayInsertion {
 
   private static void insert(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     long first = array.nextIndex();
     int n = request.argc() - 2;
     if (Long.compareUnsigned(first, -1 - n) > 0) {
@@ -105,7 +105,7 @@ public final class ArrayInsertion {
       throw new CommandError("ERR size must be positive");
     }
     Entry entry = request.writeKey(1);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.values().array(entry);
     MemoryCheck.forArguments(request);
     int done = resize(request.db(), entry, array, size) ? 1 : 0;
     long index = 0;
@@ -146,7 +146,7 @@ public final class ArrayInsertion {
       array.setNextIndex(0);
       return true;
     }
-    ValueDraft draft = db.draft();
+    ValueDraft draft = db.values().draft();
     ArrayValue ring = draft.array();
     long from = oldest;
     for (long to = 0; to < kept; to++) {
@@ -157,7 +157,7 @@ public final class ArrayInsertion {
     }
     ring.setNextIndex(kept);
     db.storeDraft(entry, draft, entry.expireAt());
-    db.array(entry); // points at the new record
+    db.values().array(entry); // points at the new record
     return true;
   }
 
@@ -181,7 +181,7 @@ public final class ArrayInsertion {
       throw new CommandError(
           request.argc() == 4 ? Errors.SYNTAX : Errors.wrongArity("arlastitems"));
     }
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     replyLast(array, Math.min(request.longAt(2), array.size()), newestFirst, out);
   }
 

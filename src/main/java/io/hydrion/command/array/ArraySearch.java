@@ -23,12 +23,8 @@ import org.jspecify.annotations.Nullable;
 public final class ArraySearch {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "ARGREP",
-                  -6,
-                  "array",
-                  "8.8.0",
-                  READONLY,
+          row("ARGREP", -6, "array", "8.8.0", READONLY)
+              .syntax(
                   "key start end"
                       + " predicate=<EXACT string | MATCH string | GLOB pattern | RE pattern> [...]"
                       + " [options=<AND | OR | LIMIT limit:integer | WITHVALUES | NOCASE>] [...]")
@@ -43,7 +39,10 @@ public final class ArraySearch {
   /** The maximum number of states of all regular expressions together. */
   private static final int STATES_MAX = 1 << 16;
 
-  /** A search for a text that compares more bytes than this in vain fails: some milliseconds. */
+  /**
+   * A search for a text that compares more bytes than this without a match fails: some
+   * milliseconds.
+   */
   private static final long COMPARED_MAX = 10_000_000;
 
   /** Whether an element meets one of the conditions. */
@@ -67,11 +66,10 @@ public final class ArraySearch {
   private void run(RespWriter out) {
     checkBound(2);
     checkBound(3);
-    String error = parse();
-    if (error != null) {
+    if (parse() instanceof String error) {
       throw new CommandError(error);
     }
-    ArrayValue array = request.db().array(request.readKey(1));
+    ArrayValue array = request.values().array(request.readKey(1));
     LongArrayList found = find(array);
     out.array(found.size());
     for (int i = 0; i < found.size(); i++) {
@@ -177,7 +175,7 @@ public final class ArraySearch {
     if (states > STATES_MAX) {
       throw RegexException.tooLarge();
     }
-    return (a, off, len) -> regex.isIn(request.scratchCopy(a, off, len), 0, len);
+    return (a, off, len) -> regex.isIn(request.memory().scratchCopy(a, off, len), 0, len);
   }
 
   // ---- elements

@@ -14,11 +14,13 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.command.BulkList;
+import io.hydrion.command.Help;
 import io.hydrion.command.Offload;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Database;
+import io.hydrion.execution.Databases;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
@@ -30,6 +32,7 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
@@ -81,7 +84,6 @@ public final class ClusterCommands {
       Replication replication,
       Supplier<@Nullable Cluster> currentCluster,
       Supplier<@Nullable SlotMigrations> migrations) {
-
     this.replication = replication;
     this.currentCluster = currentCluster;
     this.migrations = migrations;
@@ -119,7 +121,7 @@ public final class ClusterCommands {
   }
 
   private static CommandDefinition.Builder connection(String name, int flags, String summary) {
-    return row(name, 1, "cluster", "3.0.0", flags, "")
+    return row(name, 1, "cluster", "3.0.0", flags)
         .acl("connection")
         .complexity("O(1)")
         .summary(summary);
@@ -137,7 +139,7 @@ public final class ClusterCommands {
 
   private CommandDefinition cluster() {
     CommandDefinition container =
-        row("CLUSTER", -2, "cluster", "3.0.0", 0, "")
+        row("CLUSTER", -2, "cluster", "3.0.0", 0)
             .summary("Shows and changes the cluster.")
             .container();
     addReports(container);
@@ -163,7 +165,7 @@ public final class ClusterCommands {
         .complexity("O(N), N = keys asked for")
         .summary("Lists keys of this node in a slot.")
         .run(onNode(ClusterCommands::getKeysInSlot));
-    container.help("5.0.0").run(onNode((cluster, request, out) -> ClusterReport.help(out)));
+    container.help("5.0.0").run(onNode((cluster, request, out) -> Help.subcommands(request, out)));
     report(
             container,
             "INFO",
@@ -194,7 +196,7 @@ public final class ClusterCommands {
             "Tells which slots are on their way from node to node.")
         .run(onNode((cluster, request, out) -> ClusterReport.moves(moves(), out)));
     container
-        .sub("MYID", 2, "3.0.0", STALE, "")
+        .sub("MYID", 2, "3.0.0", STALE)
         .complexity("O(1)")
         .summary("Returns the id of this node.")
         .run(onNode((cluster, request, out) -> out.bulk(cluster.id())));
@@ -244,11 +246,8 @@ public final class ClusterCommands {
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
     container
-        .sub(
-            "SLOT-STATS",
-            -4,
-            "8.2.0",
-            STALE,
+        .sub("SLOT-STATS", -4, "8.2.0", STALE)
+        .syntax(
             "filter=<slotsrange=[SLOTSRANGE start:integer end:integer] | orderby=[ORDERBY metric"
                 + " [LIMIT limit:integer] order=[ASC | DESC]]>")
         .complexity("O(N), N = slots")
@@ -275,7 +274,7 @@ public final class ClusterCommands {
       String complexity,
       String summary) {
     return container
-        .sub(name, 2, since, flags, "")
+        .sub(name, 2, since, flags)
         .tips("nondeterministic_output")
         .complexity(complexity)
         .summary(summary);
@@ -289,19 +288,15 @@ public final class ClusterCommands {
         .run(
             onNode((cluster, request, out) -> assign(cluster, request, slots(request), true, out)));
     container
-        .sub(
-            "ADDSLOTSRANGE",
-            -4,
-            "7.0.0",
-            CHANGES_CLUSTER,
-            "range=<start-slot end-slot> [start-slot end-slot ...]")
+        .sub("ADDSLOTSRANGE", -4, "7.0.0", CHANGES_CLUSTER)
+        .syntax("range=<start-slot end-slot> [start-slot end-slot ...]")
         .complexity("O(N), N = slots")
         .summary("Gives ranges of free slots to this node.")
         .run(
             onNode(
                 (cluster, request, out) -> assign(cluster, request, ranges(request), true, out)));
     container
-        .sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER)
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Gives this node the highest epoch. Here it always has one of its own.")
@@ -327,12 +322,8 @@ public final class ClusterCommands {
             onNode(
                 (cluster, request, out) -> assign(cluster, request, slots(request), false, out)));
     container
-        .sub(
-            "DELSLOTSRANGE",
-            -4,
-            "7.0.0",
-            CHANGES_CLUSTER,
-            "range=<start-slot end-slot> [start-slot end-slot ...]")
+        .sub("DELSLOTSRANGE", -4, "7.0.0", CHANGES_CLUSTER)
+        .syntax("range=<start-slot end-slot> [start-slot end-slot ...]")
         .complexity("O(N), N = slots")
         .summary("Takes ranges of slots away from their nodes.")
         .run(
@@ -344,7 +335,7 @@ public final class ClusterCommands {
         .summary("Makes this replica the primary.")
         .run(onNode(this::failOver));
     container
-        .sub("FLUSHSLOTS", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .sub("FLUSHSLOTS", 2, "3.0.0", CHANGES_CLUSTER)
         .complexity("O(1)")
         .summary("Takes all slots away from this node, which must be empty.")
         .run(onNode(ClusterCommands::flushSlots));
@@ -354,29 +345,22 @@ public final class ClusterCommands {
         .summary("Removes a node from the cluster.")
         .run(onNode(ClusterCommands::forget));
     container
-        .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER, "")
+        .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER)
         .complexity("O(N), N = keys")
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
         .run(
             onNode(
                 (cluster, request, out) -> Offload.replyOk(request, out, () -> moves().leave())));
     container
-        .sub(
-            "MEET",
-            -4,
-            "3.0.0",
-            CHANGES_CLUSTER,
-            "ip port cluster-bus-port=[cluster-bus-port:integer]^4.0.0")
+        .sub("MEET", -4, "3.0.0", CHANGES_CLUSTER)
+        .syntax("ip port cluster-bus-port=[cluster-bus-port:integer]^4.0.0")
         .history("4.0.0", "the port for other nodes")
         .complexity("O(1)")
         .summary("Unites the cluster with that of another node.")
         .run(onNode(ClusterCommands::meet));
     container
-        .sub(
-            "MIGRATESLOTS",
-            -7,
-            "9.0.0",
-            CHANGES_CLUSTER,
+        .sub("MIGRATESLOTS", -7, "9.0.0", CHANGES_CLUSTER)
+        .syntax(
             "slotsrange=SLOTSRANGE range=<start-slot end-slot> [start-slot end-slot ...] node=NODE"
                 + " node-id")
         .complexity("O(1)")
@@ -393,13 +377,13 @@ public final class ClusterCommands {
         .summary("Makes this node a replica of another one.")
         .run(onNode(ClusterCommands::replicate));
     container
-        .sub(
-            "RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
+        .sub("RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS)
+        .syntax("reset-type=[HARD | SOFT]")
         .complexity("O(N), N = nodes, and keys of a replica")
         .summary("Takes this node out of its cluster, as a primary without slots or keys.")
         .run(onNode(this::reset));
     container
-        .sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER)
         .complexity("O(1)")
         .summary("Makes sure that the state of the cluster is on disk. Here it always is.")
         .run(onNode((cluster, request, out) -> out.ok()));
@@ -409,11 +393,8 @@ public final class ClusterCommands {
         .summary("Sets the epoch of a fresh node. Here each has one of its own already.")
         .run(onNode(ClusterCommands::setConfigEpoch));
     container
-        .sub(
-            "SETSLOT",
-            -4,
-            "3.0.0",
-            CHANGES_CLUSTER,
+        .sub("SETSLOT", -4, "3.0.0", CHANGES_CLUSTER)
+        .syntax(
             "slot subcommand=<importing=IMPORTING node-id | migrating=MIGRATING node-id | node=NODE"
                 + " node-id | STABLE>")
         .complexity("O(1)")
@@ -454,7 +435,7 @@ public final class ClusterCommands {
     int slot = (int) request.longAt(2);
     long most = request.longAt(3);
     BulkList keys = new BulkList(request);
-    Partition.Visitor collect =
+    PartitionScanner.Visitor collect =
         entry -> {
           if (keys.count() < most) {
             keys.add(ByteBuffer.wrap(entry.keyBytes()), entry.keyOffset(), entry.keyLength());
@@ -463,11 +444,10 @@ public final class ClusterCommands {
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());
     try {
-      Partition partition = shard.partition(request.db().index());
-      if (partition != null && most > 0) {
+      if (shard.partition(request.db().index()) instanceof Partition partition && most > 0) {
         long cursor = 0;
         do {
-          cursor = partition.scan(slot, cursor, request.walker(), collect);
+          cursor = partition.scanner().scan(slot, cursor, request.walker(), collect);
         } while (cursor != 0 && keys.count() < most && !keys.isFull());
       }
     } finally {
@@ -779,7 +759,9 @@ public final class ClusterCommands {
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
       if (request.mayBlock()) {
-        request.await(() -> error.complete(reset(cluster, view, isHard, hasOnlyCopy)), then);
+        request
+            .suspension()
+            .await(() -> error.complete(reset(cluster, view, isHard, hasOnlyCopy)), then);
       } else {
         error.complete(reset(cluster, view, isHard, hasOnlyCopy));
         then.handle(request, out);
@@ -794,10 +776,10 @@ public final class ClusterCommands {
       Cluster cluster, TopologyView view, boolean isHard, boolean hasOnlyCopy) {
     try {
       if (hasOnlyCopy) {
-        replication.setAside().save("reset", null, nothing -> {}, cluster::isClosed);
+        replication.quarantine().save("reset", null, nothing -> {}, cluster::isClosed);
       }
     } catch (IOException e) {
-      return "ERR The keys of this replica cannot be set aside: " + OsErrors.text(e);
+      return "ERR The keys of this replica cannot be quarantined: " + OsErrors.text(e);
     }
     return cluster.reset(view, isHard);
   }
@@ -811,7 +793,7 @@ public final class ClusterCommands {
       int selected = db.index();
       for (int i = 0; i < request.keyspace().databases(); i++) {
         db.select(i);
-        db.flush(false);
+        Databases.flush(db, false);
       }
       db.select(selected);
       Effects unused = request.effect(1).word("FLUSHALL");

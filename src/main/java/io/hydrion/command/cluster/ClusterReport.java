@@ -10,7 +10,6 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
-import io.hydrion.command.Help;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
@@ -33,82 +32,6 @@ final class ClusterReport {
   ClusterReport(Settings settings, Replication replication) {
     this.settings = settings;
     this.replication = replication;
-  }
-
-  static void help(RespWriter out) {
-    Help.reply(
-        out,
-        "CLUSTER",
-        """
-        COUNT-FAILURE-REPORTS <node-id>
-            Returns 1 when the cluster has agreed that the node has failed, else 0.
-        COUNTKEYSINSLOT <slot>
-            Counts the keys of this node in a slot.
-        GETKEYSINSLOT <slot> <count>
-            Lists keys of this node in a slot.
-        INFO
-            Returns the state of the cluster.
-        KEYSLOT <key>
-            Returns the slot of a key.
-        LINKS
-            Lists connections to other nodes.
-        MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id>
-            Begins to move slots of this node, with all their keys, to another one.
-        MOVES
-            Tells which slots are on their way to and from this node.
-        MYID
-            Returns the id of this node.
-        MYSHARDID
-            Returns the id that this node has in common with its primary or replicas.
-        NODES
-            Describes all nodes, a line each.
-        PROBLEMS
-            Tells what is wrong with the cluster, and what ends it, a line each.
-        REPLICAS <node-id>
-            Describes the replicas of a node.
-        SHARDS
-            Describes the slots and nodes of each shard.
-        SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY key-count [LIMIT <limit>] [ASC | DESC]
-            Counts the keys in the slots of this node.
-        SLOTS
-            Lists ranges of slots, and which nodes have them.
-        ADDSLOTS <slot> [<slot> ...]
-            Gives free slots to this node.
-        ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]
-            Gives ranges of free slots to this node.
-        BUMPEPOCH
-            Returns the epoch of this node, which no other node has.
-        CALL <node-id> <command> [<arg> ...]
-            Runs a report, CLUSTER FAILOVER or CLUSTER LEAVE on another node.
-        CONFIG [<json>]
-            Returns or replaces the file that all nodes have in common.
-        DELSLOTS <slot> [<slot> ...]
-            Takes slots away from their nodes.
-        DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]
-            Takes ranges of slots away from their nodes.
-        FAILOVER [FORCE|TAKEOVER]
-            Makes this replica the primary.
-        FLUSHSLOTS
-            Takes all slots away from this node, which must be empty.
-        FORGET <node-id>
-            Removes a node from the cluster.
-        LEAVE
-            Gives all slots of this node to others, and removes it from the cluster.
-        MEET <ip> <port> [<bus-port>]
-            Unites the cluster with that of another node.
-        RECOVER [FORGET]
-            Goes on with the nodes that answer, also without a majority. FORGET removes the others.
-        REPLICATE <node-id>
-            Makes this node a replica of another one.
-        RESET [HARD|SOFT]
-            Takes this node out of its cluster, without slots or keys. HARD gives it a new id.
-        SAVECONFIG
-            Makes sure that the state of the cluster is on disk.
-        SET-CONFIG-EPOCH <epoch>
-            Accepted from tools; each node has an epoch of its own already.
-        SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)
-            Begins, cancels or ends the move of a slot.
-        """);
   }
 
   static long epoch(Cluster cluster) {
@@ -151,7 +74,7 @@ final class ClusterReport {
         text, "cluster_replicas_in_sync", topology.nodes().stream().filter(Node::isInSync).count());
     line(text, "cluster_quorum_tolerance", health.quorumTolerance());
     line(text, "cluster_shard_tolerance", health.leastShardTolerance());
-    line(text, "cluster_set_aside_files", replication.setAside().count());
+    line(text, "cluster_quarantine_files", replication.quarantine().count());
     line(
         text,
         "cluster_replicas_out_of_sync",

@@ -50,34 +50,6 @@ public final class AclCommands {
   /** Beyond that, a request of this many bytes may still change a user, as to revoke its rights. */
   private static final int SMALL_CHANGE_BYTES = 1024;
 
-  private static final String HELP =
-      """
-      CAT [<category>]
-          Lists the categories of commands, or the commands of one.
-      DELUSER <username> [<username> ...]
-          Deletes users and closes their connections.
-      DRYRUN <username> <command> [<arg> ...]
-          Tells whether a user may run a command, without running it.
-      GENPASS [<bits>]
-          Generates a password of 256 random bits, or as many as given.
-      GETUSER <username>
-          Shows the rights of a user.
-      LIST
-          Shows all users as lines of a configuration file.
-      LOAD
-          Replaces the users by those of the ACL file.
-      LOG [<count> | RESET]
-          Shows what has been refused lately, or forgets it.
-      SAVE
-          Writes the users to the ACL file.
-      SETUSER <username> <rule> [<rule> ...]
-          Creates or changes a user.
-      USERS
-          Lists the names of the users.
-      WHOAMI
-          Returns the user of this connection.
-      """;
-
   private final ServerContext serverContext;
   private final Supplier<@Nullable SharedState> sharedState;
 
@@ -93,7 +65,7 @@ public final class AclCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     CommandDefinition acl =
-        row("ACL", -2, "server", "6.0.0", 0, "")
+        row("ACL", -2, "server", "6.0.0", 0)
             .summary("Manages users and what they may do.")
             .container();
     describing(acl);
@@ -120,8 +92,8 @@ public final class AclCommands {
         .history("6.2.0", "shows channels")
         .history("7.0.0", "shows selectors, and keys and channels as rules")
         .run(this::show);
-    acl.help("6.0.0").run(Help.of("ACL", HELP));
-    acl.sub("LIST", 2, "6.0.0", SECRET, "")
+    acl.help("6.0.0").run(Help::subcommands);
+    acl.sub("LIST", 2, "6.0.0", SECRET)
         .complexity("O(N), N = users")
         .summary("Shows all users as lines of a configuration file.")
         .run((request, out) -> texts(users().all().stream().map(User::toString).toList(), out));
@@ -130,11 +102,11 @@ public final class AclCommands {
         .summary("Shows which commands and logins have been refused lately.")
         .history("7.2.0", "shows the ID and the times of each entry")
         .run(this::log);
-    acl.sub("USERS", 2, "6.0.0", SECRET, "")
+    acl.sub("USERS", 2, "6.0.0", SECRET)
         .complexity("O(N), N = users")
         .summary("Lists the names of the users.")
         .run((request, out) -> texts(users().all().stream().map(User::name).toList(), out));
-    acl.sub("WHOAMI", 2, "6.0.0", OPEN, "")
+    acl.sub("WHOAMI", 2, "6.0.0", OPEN)
         .complexity("O(1)")
         .summary("Returns the user of this connection.")
         .run((request, out) -> out.bulk(request.session().user()));
@@ -146,11 +118,11 @@ public final class AclCommands {
         .complexity("O(N), N = connected clients")
         .summary("Deletes users and closes their connections.")
         .run(this::delete);
-    acl.sub("LOAD", 2, "6.0.0", SECRET, "")
+    acl.sub("LOAD", 2, "6.0.0", SECRET)
         .complexity("O(N), N = users")
         .summary("Replaces the users by those of the ACL file.")
         .run(this::load);
-    acl.sub("SAVE", 2, "6.0.0", SECRET, "")
+    acl.sub("SAVE", 2, "6.0.0", SECRET)
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = users")
         .summary("Writes the users to the ACL file.")
@@ -325,7 +297,7 @@ public final class AclCommands {
 
   private void set(Request request, RespWriter out) {
     redactNames(request);
-    request.reserve(4L * request.byteCount());
+    request.memory().reserve(4L * request.byteCount());
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
     long most = Math.max(USERS_BYTES_MIN, request.worker().context().budget().limit() / 4);

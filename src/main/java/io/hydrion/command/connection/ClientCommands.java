@@ -10,12 +10,12 @@ import io.hydrion.execution.Blocking;
 import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -31,81 +31,15 @@ public final class ClientCommands {
   /** About how long a line of CLIENT LIST is, without the client's labels. */
   private static final int LINE_BYTES = 400;
 
-  private static final String HELP =
-      """
-      ACKS (DEFAULT|ASYNC|IN-SYNC)
-          Decides whether replies wait for the replicas of a cluster.
-      CACHING (YES|NO)
-          Tracks the keys of the next command in OPTIN mode, or does not in OPTOUT mode.
-      CAPA <capability> [<capability> ...]
-          Says what this client can do. REDIRECT: it follows redirections.
-      GETREDIR
-          Returns the ID of the client that receives the invalidation messages.
-      GETNAME
-          Returns this connection's name.
-      ID
-          Returns this connection's ID.
-      IMPORT-SOURCE (ON|OFF)
-          Shows expired keys to this connection, which copies keys in import-mode.
-      INFO
-          Describes this connection.
-      KILL <ip:port>
-          Closes the connection from that address.
-      KILL <option> <value> [<option> <value> [...]]
-          Closes the connections that pass all filters:
-          * ADDR (<ip:port>|<unixsocket>:0)
-            by the client's address
-          * LADDR (<ip:port>|<unixsocket>:0)
-            by the server's address
-          * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)
-            by type of client
-          * USER <username>
-            by user
-          * SKIPME (YES|NO)
-            whether to spare this connection (default: yes)
-          * ID <client-id>
-            by ID
-          * MAXAGE <seconds>
-            connected for at least this long
-          * IDLE <seconds>, NAME <name>, FLAGS <flags>, LIB-NAME <name>, LIB-VER <version>,
-            DB <db>, CAPA <capabilities>, IP <ip>
-            by what CLIENT LIST shows
-          * NOT-ID, NOT-TYPE, NOT-ADDR, ...
-            the opposite of a filter
-      LIST [options ...]
-          Lists the connections that pass the same filters.
-      UNPAUSE
-          Ends a pause.
-      PAUSE <timeout> [WRITE|ALL]
-          Suspends all commands, or only writes, for <timeout> milliseconds.
-      REPLY (ON|OFF|SKIP)
-          Turns this connection's replies on or off, or skips one.
-      SETNAME <name>
-          Names this connection <name>.
-      UNBLOCK <clientid> [TIMEOUT|ERROR]
-          Unblocks a client that waits in a blocking command.
-      TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]] [OPTIN] [OPTOUT] [NOLOOP]
-          Tells this connection when keys change that it may have cached.
-      TRACKINGINFO
-          Shows the client-side caching settings of this connection.
-      NO-EVICT (ON|OFF)
-          Exempts this connection from eviction for client memory, or not.
-      NO-TOUCH (ON|OFF)
-          Stops this connection's commands from updating LRU and LFU data, or not.
-      SETINFO <option> <value>
-          Records the client library: LIB-NAME or LIB-VER.
-      """;
-
   private final ServerContext context;
   private final ClientLifecycle clients;
   private final Pause pause;
   private final CommandExecutor executor;
 
-  public ClientCommands(
-      ServerContext context, ClientLifecycle clients, Pause pause, CommandExecutor executor) {
+  public ClientCommands(ServerContext context, ClientLifecycle clients, CommandExecutor executor) {
+    pause = context.pause();
     this.context = context;
     this.clients = clients;
-    this.pause = pause;
     this.executor = executor;
   }
 
@@ -119,7 +53,7 @@ public final class ClientCommands {
 
   private CommandDefinition client() {
     CommandDefinition container =
-        row("CLIENT", -2, "connection", "2.4.0", 0, "")
+        row("CLIENT", -2, "connection", "2.4.0", 0)
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Manages client connections.")
             .container();
@@ -137,23 +71,19 @@ public final class ClientCommands {
         .summary("Decides whether this connection's replies wait for the replicas of a cluster.")
         .run(this::acks);
     container
-        .sub(
-            "CAPA",
-            -3,
-            "8.0.0",
-            NOSCRIPT | LOADING | STALE | ALLOW_BUSY,
-            "capability [capability ...]")
+        .sub("CAPA", -3, "8.0.0", NOSCRIPT | LOADING | STALE | ALLOW_BUSY)
+        .syntax("capability [capability ...]")
         .complexity("O(1)")
         .summary("Says what this client can do: REDIRECT means that it follows redirections.")
         .run(ClientCommands::capabilities);
     container
-        .sub("GETNAME", 2, "2.6.9", NOSCRIPT | LOADING | STALE, "")
+        .sub("GETNAME", 2, "2.6.9", NOSCRIPT | LOADING | STALE)
         .complexity("O(1)")
         .summary("Shows the name of this connection.")
         .run(ClientCommands::getName);
-    container.help("5.0.0").run(Help.of("CLIENT", HELP));
+    container.help("5.0.0").run(Help::subcommands);
     container
-        .sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
+        .sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE)
         .complexity("O(1)")
         .summary("Returns the ID of this connection.")
         .run((request, out) -> out.integer(request.session().id()));
@@ -163,7 +93,7 @@ public final class ClientCommands {
         .summary("Shows expired keys to this connection, which copies keys in import-mode.")
         .run(ClientCommands::importSource);
     container
-        .sub("INFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
+        .sub("INFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE)
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Describes this connection in one line.")
@@ -186,12 +116,8 @@ public final class ClientCommands {
         .summary("Turns this connection's replies on, off, or off for one command.")
         .run(ClientCommands::reply);
     container
-        .sub(
-            "SETINFO",
-            4,
-            "7.2.0",
-            NOSCRIPT | LOADING | STALE,
-            "attr=<LIB-NAME libname | LIB-VER libver>")
+        .sub("SETINFO", 4, "7.2.0", NOSCRIPT | LOADING | STALE)
+        .syntax("attr=<LIB-NAME libname | LIB-VER libver>")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Records the name or version of the client library in use.")
@@ -207,11 +133,8 @@ public final class ClientCommands {
   /** Subcommands about all connections. */
   private void others(CommandDefinition container) {
     container
-        .sub(
-            "KILL",
-            -3,
-            "2.4.0",
-            ADMIN | NOSCRIPT | LOADING | STALE,
+        .sub("KILL", -3, "2.4.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax(
             "filter=<ip:port~2.8.12 | new-format=<[ID client-id]^2.8.12 | [TYPE"
                 + " normal_master_slave_pubsub=<NORMAL | MASTER^3.2.0 | SLAVE | REPLICA^5.0.0 |"
                 + " PUBSUB>]^2.8.12 | [USER username] | [ADDR ip:port] | [LADDR ip:port]^6.2.0 |"
@@ -226,11 +149,8 @@ public final class ClientCommands {
         .history("7.4.0", "filter MAXAGE")
         .run(this::kill);
     container
-        .sub(
-            "LIST",
-            -2,
-            "2.4.0",
-            ADMIN | NOSCRIPT | LOADING | STALE,
+        .sub("LIST", -2, "2.4.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax(
             "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>]^5.0.0 id=[ID client-id [client-id"
                 + " ...]]^6.2.0")
         .tips("nondeterministic_output")
@@ -245,28 +165,20 @@ public final class ClientCommands {
         .history("7.2.0", "fields lib-name and lib-ver")
         .run(this::list);
     container
-        .sub(
-            "PAUSE",
-            -3,
-            "2.9.50",
-            ADMIN | NOSCRIPT | LOADING | STALE,
-            "timeout mode=[WRITE | ALL]^6.2.0")
+        .sub("PAUSE", -3, "2.9.50", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax("timeout mode=[WRITE | ALL]^6.2.0")
         .complexity("O(1)")
         .summary("Suspends the commands of all clients for a while.")
         .history("6.2.0", "a mode; WRITE holds back writes only")
         .run(this::pause);
     container
-        .sub(
-            "UNBLOCK",
-            -3,
-            "5.0.0",
-            ADMIN | NOSCRIPT | LOADING | STALE,
-            "client-id [TIMEOUT | ERROR]")
+        .sub("UNBLOCK", -3, "5.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax("client-id [TIMEOUT | ERROR]")
         .complexity("O(log N), N = connections")
         .summary("Unblocks a client that waits in a blocking command.")
         .run(this::unblock);
     container
-        .sub("UNPAUSE", 2, "6.2.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .sub("UNPAUSE", 2, "6.2.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .complexity("O(N), N = paused clients")
         .summary("Ends a pause and resumes the suspended clients.")
         .run(this::unpause);
@@ -311,7 +223,7 @@ public final class ClientCommands {
       out.error("ERR Server is not in import mode");
     } else {
       requireOnOrOff(request);
-      request.session().setImportSource(request.is(2, "on"));
+      request.session().modes().isImportSource = request.is(2, "on");
       out.ok();
     }
   }
@@ -324,7 +236,7 @@ public final class ClientCommands {
 
   private static void noEvict(Request request, RespWriter out) {
     requireOnOrOff(request);
-    request.session().setNoEvict(request.is(2, "on"));
+    request.session().modes().isNoEvict = request.is(2, "on");
     out.ok();
   }
 
@@ -338,7 +250,7 @@ public final class ClientCommands {
 
   private static void noTouch(Request request, RespWriter out) {
     requireOnOrOff(request);
-    request.session().setNoTouch(request.is(2, "on"));
+    request.session().modes().isNoTouch = request.is(2, "on");
     out.ok();
   }
 
@@ -405,8 +317,7 @@ public final class ClientCommands {
     if (request.argc() == 3) {
       filter.address(request.text(2));
     } else {
-      String error = filter.parse(2);
-      if (error != null) {
+      if (filter.parse(2) instanceof String error) {
         throw new CommandError(error);
       }
     }
@@ -446,8 +357,7 @@ public final class ClientCommands {
       sessions = named(request);
     } else {
       ClientFilter filter = newFilter(request, false);
-      String error = filter.parse(2);
-      if (error != null) {
+      if (filter.parse(2) instanceof String error) {
         out.error(isById ? "ERR Invalid client ID" : error); // as in Redis
         return;
       }
@@ -455,8 +365,9 @@ public final class ClientCommands {
     }
     // An ID may be named any number of times, and clients may have long names. The text is built,
     // copied and sent.
-    request.reserve(
-        4 * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());
+    request
+        .memory()
+        .reserve(4 * sessions.stream().mapToLong(each -> LINE_BYTES + each.labels().bytes()).sum());
     StringBuilder text = new StringBuilder();
     for (Session session : sessions) {
       text.append(ClientInfo.of(session, request)).append('\n');
@@ -468,8 +379,7 @@ public final class ClientCommands {
   private List<Session> named(Request request) {
     List<Session> found = new ArrayList<>();
     for (int i = 3; i < request.argc(); i++) {
-      Session session = context.sessions().find(request.longAt(i));
-      if (session != null) {
+      if (context.sessions().find(request.longAt(i)) instanceof Session session) {
         found.add(session);
       }
     }

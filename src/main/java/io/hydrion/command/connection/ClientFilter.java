@@ -108,7 +108,7 @@ final class ClientFilter {
         yield kind == null ? wrong(unknownKind(request, i)) : session -> Kind.of(session) == kind;
       }
       case "addr" -> session -> value.equals(session.address());
-      case "laddr" -> session -> value.equals(session.localAddress());
+      case "laddr" -> session -> value.equals(session.addresses().local());
       case "ip" -> session -> value.equals(ip(session));
       case "user" ->
           request.worker().context().users().find(value) != null
@@ -155,7 +155,7 @@ final class ClientFilter {
   private static @Nullable String ip(Session session) {
     String address = session.address();
     int end = address.lastIndexOf(':');
-    if (session.isUnixSocket() || end < 0) {
+    if (session.addresses().isUnix() || end < 0) {
       return null;
     }
     return address.startsWith("[") ? address.substring(1, end - 1) : address.substring(0, end);

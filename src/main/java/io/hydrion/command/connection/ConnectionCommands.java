@@ -65,8 +65,8 @@ public final class ConnectionCommands {
                 -2,
                 "connection",
                 "1.0.0",
-                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
-                "[username]^6.0.0 password")
+                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY)
+            .syntax("[username]^6.0.0 password")
             .complexity("O(N), N = passwords of the user")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Authenticates the connection with a password or a user name and password.")
@@ -83,8 +83,8 @@ public final class ConnectionCommands {
                 -1,
                 "connection",
                 "6.0.0",
-                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
-                "arguments=[protover [AUTH username password] [SETNAME clientname]]")
+                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY)
+            .syntax("arguments=[protover [AUTH username password] [SETNAME clientname]]")
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Selects the protocol version, and can log in and name the connection.")
@@ -107,8 +107,7 @@ public final class ConnectionCommands {
                     | NO_AUTH
                     | ALLOW_BUSY
                     | WHILE_SUBSCRIBED
-                    | NOT_QUEUED,
-                "")
+                    | NOT_QUEUED)
             .complexity("O(1)")
             .summary("Replies OK and closes the connection.")
             .deprecated("7.2.0", "just closing the connection")
@@ -125,8 +124,7 @@ public final class ConnectionCommands {
                     | NO_AUTH
                     | ALLOW_BUSY
                     | WHILE_SUBSCRIBED
-                    | NOT_QUEUED,
-                "")
+                    | NOT_QUEUED)
             .complexity("O(1)")
             .summary("Resets the connection to its initial state.")
             .run(this::reset),
@@ -201,7 +199,6 @@ public final class ConnectionCommands {
       throw new CommandError("RATELIMIT this user has a rate limit, log in outside a transaction");
     } else {
       session.login(user);
-
       logins.succeeded(session.actor(), request.command().name());
     }
     return user != null;
@@ -314,9 +311,9 @@ public final class ConnectionCommands {
     out.setResp3(false);
     admission.begin(session);
     session.labels().setName("");
-    session.setNoEvict(false);
-    session.setNoTouch(false);
-    session.setImportSource(false);
+    session.modes().isNoEvict = false;
+    session.modes().isNoTouch = false;
+    session.modes().isImportSource = false;
     request.worker().context().clientMemory().setRestoring(session, false);
     session.cluster().setReadsFromReplicas(false);
     session.cluster().setAcks(ClusterState.Acks.DEFAULT);

@@ -19,20 +19,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Publish/subscribe: channels, patterns of channels, shard channels. */
 public final class PubSubCommands {
-  private static final String HELP =
-      """
-      CHANNELS [<pattern>]
-          Lists the channels that have subscribers and match a glob pattern (default: '*').
-      NUMPAT
-          Counts the patterns that clients have subscribed to.
-      NUMSUB [<channel> ...]
-          Counts the subscribers of the given channels, without those of patterns.
-      SHARDCHANNELS [<pattern>]
-          Lists the shard channels with subscribers that match a glob pattern (default: '*').
-      SHARDNUMSUB [<shardchannel> ...]
-          Counts the subscribers of the given shard channels.
-      """;
-
   private final PubSub pubSub;
   private final Supplier<@Nullable Cluster> currentCluster;
 
@@ -49,19 +35,14 @@ public final class PubSubCommands {
                 -2,
                 "pubsub",
                 "2.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "pattern=<pattern> [...]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("pattern=<pattern> [...]")
             .complexity("O(N), N = patterns this client has")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to channels that match patterns.")
             .run((request, out) -> subscribe(request, PubSub.Kind.PATTERN, out)),
-        row(
-                "PUBLISH",
-                3,
-                "pubsub",
-                "2.0.0",
-                PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE,
-                "channel message")
+        row("PUBLISH", 3, "pubsub", "2.0.0", PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE)
+            .syntax("channel message")
             .complexity("O(N+M), N = subscribers of the channel, M = patterns of all clients")
             .summary("Publishes a message to a channel.")
             .run(this::publish),
@@ -70,19 +51,14 @@ public final class PubSubCommands {
                 -1,
                 "pubsub",
                 "2.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "[pattern [pattern ...]]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("[pattern [pattern ...]]")
             .complexity("O(N+M), N = patterns this client has, M = patterns of all clients")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from patterns.")
             .run((request, out) -> unsubscribe(request, PubSub.Kind.PATTERN, out)),
-        row(
-                "SPUBLISH",
-                3,
-                "pubsub",
-                "7.0.0",
-                PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE,
-                "shardchannel message")
+        row("SPUBLISH", 3, "pubsub", "7.0.0", PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE)
+            .syntax("shardchannel message")
             .keys(1, 1, 1, "NOT_KEY")
             .complexity("O(N), N = subscribers of the shard channel")
             .summary("Publishes a message to a shard channel.")
@@ -92,8 +68,8 @@ public final class PubSubCommands {
                 -2,
                 "pubsub",
                 "7.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "shardchannel [shardchannel ...]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("shardchannel [shardchannel ...]")
             .keys(1, -1, 1, "NOT_KEY")
             .complexity("O(N), N = shard channels named")
             .trait(CommandTrait.BINDS_CONNECTION)
@@ -104,8 +80,8 @@ public final class PubSubCommands {
                 -2,
                 "pubsub",
                 "2.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "channel [channel ...]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("channel [channel ...]")
             .complexity("O(N), N = channels named")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Subscribes to channels.")
@@ -115,8 +91,8 @@ public final class PubSubCommands {
                 -1,
                 "pubsub",
                 "7.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "[shardchannel [shardchannel ...]]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("[shardchannel [shardchannel ...]]")
             .keys(1, -1, 1, "NOT_KEY")
             .complexity("O(N), N = shard channels left")
             .trait(CommandTrait.BINDS_CONNECTION)
@@ -127,8 +103,8 @@ public final class PubSubCommands {
                 -1,
                 "pubsub",
                 "2.0.0",
-                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
-                "[channel [channel ...]]")
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED)
+            .syntax("[channel [channel ...]]")
             .complexity("O(N), N = channels left")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Unsubscribes from channels.")
@@ -138,17 +114,15 @@ public final class PubSubCommands {
 
   private CommandDefinition pubsub() {
     CommandDefinition container =
-        row("PUBSUB", -2, "pubsub", "2.8.0", 0, "")
-            .summary("Shows active subscriptions.")
-            .container();
+        row("PUBSUB", -2, "pubsub", "2.8.0", 0).summary("Shows active subscriptions.").container();
     container
         .sub("CHANNELS", -2, "2.8.0", PUBSUB | LOADING | STALE, "[pattern]")
         .complexity("O(N), N = channels in use")
         .summary("Lists the channels that have subscribers.")
         .run(this::channels);
-    container.help("6.2.0").run(Help.of("PUBSUB", HELP));
+    container.help("6.2.0").run(Help::subcommands);
     container
-        .sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE, "")
+        .sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE)
         .complexity("O(1)")
         .summary("Counts the distinct patterns that clients have subscribed to.")
         .run((request, out) -> out.integer(pubSub.size(PubSub.Kind.PATTERN)));
@@ -163,12 +137,8 @@ public final class PubSubCommands {
         .summary("Lists the shard channels that have subscribers.")
         .run((request, out) -> channels(request, PubSub.Kind.SHARD_CHANNEL, out));
     container
-        .sub(
-            "SHARDNUMSUB",
-            -2,
-            "7.0.0",
-            PUBSUB | LOADING | STALE,
-            "[shardchannel [shardchannel ...]]")
+        .sub("SHARDNUMSUB", -2, "7.0.0", PUBSUB | LOADING | STALE)
+        .syntax("[shardchannel [shardchannel ...]]")
         .complexity("O(N), N = shard channels asked for")
         .summary("Counts the subscribers of shard channels.")
         .run((request, out) -> numSub(request, PubSub.Kind.SHARD_CHANNEL, out));
@@ -180,8 +150,7 @@ public final class PubSubCommands {
   }
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
-    request.reserve(2L * request.byteCount()); // the message, in both protocols
-
+    request.memory().reserve(2L * request.byteCount()); // the message, in both protocols
     byte[] channel = request.copy(1);
     ByteBuffer message = request.message(2);
     Cluster cluster = currentCluster.get();

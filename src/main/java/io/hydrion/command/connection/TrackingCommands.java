@@ -52,24 +52,21 @@ final class TrackingCommands {
         .summary("Says whether the keys of the next command are tracked.")
         .run(TrackingCommands::caching);
     client
-        .sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE, "")
+        .sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE)
         .complexity("O(1)")
         .summary(
             "Returns the ID of the client that receives this connection's invalidation messages.")
         .run((request, out) -> out.integer(Tracker.redirectOf(request.session())));
     client
-        .sub(
-            "TRACKING",
-            -3,
-            "6.0.0",
-            NOSCRIPT | LOADING | STALE,
+        .sub("TRACKING", -3, "6.0.0", NOSCRIPT | LOADING | STALE)
+        .syntax(
             "status=<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST]"
                 + " [OPTIN] [OPTOUT] [NOLOOP]")
         .complexity("O(N log N), N = prefixes")
         .summary("Tells this connection when keys change that it may have cached, or stops that.")
         .run(this::tracking);
     client
-        .sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
+        .sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE)
         .complexity("O(1)")
         .summary("Shows the client-side caching settings of this connection.")
         .run(TrackingCommands::trackingInfo);
@@ -96,7 +93,7 @@ final class TrackingCommands {
   }
 
   private void tracking(Request request, RespWriter out) {
-    request.reserve((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
+    request.memory().reserve((long) ARGUMENT_BYTES * request.argc() + request.byteCount());
     Session session = request.session();
     Set<Mode> modes = EnumSet.noneOf(Mode.class);
     List<byte[]> prefixes = new ArrayList<>();

@@ -26,8 +26,7 @@ public final class TransactionCommands {
                 1,
                 "transactions",
                 "2.0.0",
-                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
-                "")
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
             .complexity("O(N), N = queued commands")
             .summary("Discards the queued commands and ends the transaction.")
             .run(this::discard),
@@ -36,8 +35,7 @@ public final class TransactionCommands {
                 1,
                 "transactions",
                 "1.2.0",
-                NOSCRIPT | LOADING | STALE | SKIP_SLOWLOG | NOT_QUEUED | LOCKS_QUEUED,
-                "")
+                NOSCRIPT | LOADING | STALE | SKIP_SLOWLOG | NOT_QUEUED | LOCKS_QUEUED)
             .complexity("the sum of the queued commands")
             .summary("Runs the queued commands as a transaction.")
             .run((request, out) -> transactions.exec(request, out)),
@@ -46,18 +44,11 @@ public final class TransactionCommands {
                 1,
                 "transactions",
                 "1.2.0",
-                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
-                "")
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
             .complexity("O(1)")
             .summary("Starts a transaction: further commands are queued until EXEC.")
             .run(this::multi),
-        row(
-                "UNWATCH",
-                1,
-                "transactions",
-                "2.2.0",
-                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY,
-                "")
+        row("UNWATCH", 1, "transactions", "2.2.0", NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY)
             .complexity("O(1)")
             .summary("Removes all watches of this connection.")
             .run(this::unwatch),
@@ -66,8 +57,8 @@ public final class TransactionCommands {
                 -2,
                 "transactions",
                 "2.2.0",
-                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
-                "key [key ...]")
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED)
+            .syntax("key [key ...]")
             .keys(1, -1, 1, "RO")
             .complexity("O(1) a key")
             .summary("Makes the next EXEC fail if one of the keys changes before.")

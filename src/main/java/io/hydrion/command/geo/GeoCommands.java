@@ -21,12 +21,8 @@ import java.util.List;
 public final class GeoCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "GEOADD",
-                  -5,
-                  "geo",
-                  "3.2.0",
-                  WRITE | DENYOOM,
+          row("GEOADD", -5, "geo", "3.2.0", WRITE | DENYOOM)
+              .syntax(
                   "key [NX | XX]^6.2.0 [change=CH]^6.2.0 longitude latitude member [longitude"
                       + " latitude member ...]")
               .keys(1, 1, 1, "RW UPDATE")
@@ -50,12 +46,8 @@ public final class GeoCommands {
               .complexity("O(N), N = places asked for")
               .summary("Returns the longitude and latitude of members of a geospatial index.")
               .run(GeoCommands::geopos),
-          row(
-                  "GEORADIUS",
-                  -6,
-                  "geo",
-                  "3.2.0",
-                  WRITE | DENYOOM,
+          row("GEORADIUS", -6, "geo", "3.2.0", WRITE | DENYOOM)
+              .syntax(
                   "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST]"
                       + " [WITHHASH] count=[<COUNT count> [ANY]^6.2.0] [ASC | DESC]"
                       + " store=[STORE key | STOREDIST key]")
@@ -70,12 +62,8 @@ public final class GeoCommands {
               .history("7.0.0", "units in upper case")
               .deprecated("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with `BYRADIUS`")
               .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.POINT)),
-          row(
-                  "GEORADIUS_RO",
-                  -6,
-                  "geo",
-                  "3.2.10",
-                  READONLY,
+          row("GEORADIUS_RO", -6, "geo", "3.2.10", READONLY)
+              .syntax(
                   "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST]"
                       + " [WITHHASH] count=[<COUNT count> [ANY]^6.2.0] [ASC | DESC]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -84,12 +72,8 @@ public final class GeoCommands {
               .history("6.2.0", "COUNT knows ANY")
               .deprecated("6.2.0", "`GEOSEARCH` with `BYRADIUS`")
               .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.POINT_ONLY_READ)),
-          row(
-                  "GEORADIUSBYMEMBER",
-                  -5,
-                  "geo",
-                  "3.2.0",
-                  WRITE | DENYOOM,
+          row("GEORADIUSBYMEMBER", -5, "geo", "3.2.0", WRITE | DENYOOM)
+              .syntax(
                   "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]"
                       + " count=[<COUNT count> [ANY]] [ASC | DESC]"
                       + " store=[STORE key | STOREDIST key]")
@@ -104,12 +88,8 @@ public final class GeoCommands {
               .deprecated(
                   "6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with `FROMMEMBER` and `BYRADIUS`")
               .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.MEMBER)),
-          row(
-                  "GEORADIUSBYMEMBER_RO",
-                  -5,
-                  "geo",
-                  "3.2.10",
-                  READONLY,
+          row("GEORADIUSBYMEMBER_RO", -5, "geo", "3.2.10", READONLY)
+              .syntax(
                   "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]"
                       + " count=[<COUNT count> [ANY]] [ASC | DESC]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -117,12 +97,8 @@ public final class GeoCommands {
               .summary("Finds members of a geospatial index within a radius of another member.")
               .deprecated("6.2.0", "`GEOSEARCH` with `FROMMEMBER` and `BYRADIUS`")
               .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.MEMBER_ONLY_READ)),
-          row(
-                  "GEOSEARCH",
-                  -7,
-                  "geo",
-                  "6.2.0",
-                  READONLY,
+          row("GEOSEARCH", -7, "geo", "6.2.0", READONLY)
+              .syntax(
                   "key from=<FROMMEMBER member | FROMLONLAT longitude latitude>"
                       + " by=<circle=<<BYRADIUS radius> <M | KM | FT | MI>> | box=<<BYBOX width>"
                       + " height <M | KM | FT | MI>> | polygon=<<BYPOLYGON num-vertices:integer>"
@@ -135,12 +111,8 @@ public final class GeoCommands {
               .history("7.0.0", "units in upper case")
               .history("9.0.0", "option BYPOLYGON, of Valkey")
               .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.SEARCH)),
-          row(
-                  "GEOSEARCHSTORE",
-                  -8,
-                  "geo",
-                  "6.2.0",
-                  WRITE | DENYOOM,
+          row("GEOSEARCHSTORE", -8, "geo", "6.2.0", WRITE | DENYOOM)
+              .syntax(
                   "destination source from=<FROMMEMBER member | FROMLONLAT longitude latitude>"
                       + " by=<circle=<<BYRADIUS radius> <M | KM | FT | MI>> | box=<<BYBOX width>"
                       + " height <M | KM | FT | MI>> | polygon=<<BYPOLYGON num-vertices:integer>"
@@ -188,7 +160,7 @@ public final class GeoCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     int added = 0;
     int moved = 0;
     for (int i = 0; i < scores.length; i++) {
@@ -238,7 +210,7 @@ public final class GeoCommands {
       out.nil();
       return;
     }
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     if (!find(request, set, 2)) {
       out.nil();
       return;
@@ -257,7 +229,7 @@ public final class GeoCommands {
   }
 
   private static void geohash(Request request, RespWriter out) {
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {
@@ -269,7 +241,7 @@ public final class GeoCommands {
   }
 
   private static void geopos(Request request, RespWriter out) {
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {

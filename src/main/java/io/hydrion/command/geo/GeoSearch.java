@@ -81,7 +81,7 @@ final class GeoSearch {
     GeoSearch search = new GeoSearch(request, out, form);
     Entry entry = request.key(form == Form.SEARCH_STORE ? 2 : 1);
     if (request.db().read(entry)) {
-      search.places = request.db().sortedSet(entry);
+      search.places = request.values().sortedSet(entry);
     }
     search.parseOptions(search.parseHead());
     search.validate();
@@ -336,7 +336,9 @@ final class GeoSearch {
     boolean limits = count > 0 && !any;
     GeoHits hits =
         new GeoHits(
-            limits ? count : Long.MAX_VALUE, sorting == Sorting.FARTHEST_FIRST, request::reserve);
+            limits ? count : Long.MAX_VALUE,
+            sorting == Sorting.FARTHEST_FIRST,
+            request.memory()::reserve);
     collect(places, hits, any ? count : Long.MAX_VALUE);
     if (storeAt > 0) {
       store(hits);
@@ -411,7 +413,7 @@ final class GeoSearch {
       storeNothing();
       return;
     }
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     SortedSetValue set = draft.sortedSet();
     set.build(
         hits.count(), hits.longest(), hits.memberBytes(), hits.source(storesDistances ? unit : 0));

@@ -55,13 +55,8 @@ public final class HashCommands {
               .summary("Adds an integer to a field of a hash.")
               .element(2)
               .run(HashCommands::increment),
-          row(
-                  "HINCRBYFLOAT",
-                  4,
-                  "hash",
-                  "2.6.0",
-                  WRITE | DENYOOM | FAST,
-                  "key field increment:double")
+          row("HINCRBYFLOAT", 4, "hash", "2.6.0", WRITE | DENYOOM | FAST)
+              .syntax("key field increment:double")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
               .summary("Adds a floating-point number to a field of a hash.")
@@ -84,13 +79,8 @@ public final class HashCommands {
               .summary("Reads several fields of a hash.")
               .element(2)
               .run(HashCommands::getSeveral),
-          row(
-                  "HMSET",
-                  -4,
-                  "hash",
-                  "2.0.0",
-                  WRITE | DENYOOM | FAST,
-                  "key field value [field value ...]")
+          row("HMSET", -4, "hash", "2.0.0", WRITE | DENYOOM | FAST)
+              .syntax("key field value [field value ...]")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = fields given")
               .summary("Sets fields of a hash.")
@@ -104,26 +94,16 @@ public final class HashCommands {
               .complexity("O(N), N = fields returned")
               .summary("Returns random fields of a hash.")
               .run(HashRandom::run),
-          row(
-                  "HSCAN",
-                  -3,
-                  "hash",
-                  "2.8.0",
-                  READONLY,
-                  "key cursor [MATCH pattern] [COUNT count] [NOVALUES]^7.4.0")
+          row("HSCAN", -3, "hash", "2.8.0", READONLY)
+              .syntax("key cursor [MATCH pattern] [COUNT count] [NOVALUES]^7.4.0")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(1) a call, O(N) for a whole walk, N = fields of the hash")
               .summary("Iterates over the fields of a hash.")
               .history("7.4.0", "option NOVALUES")
               .run(HashCommands::scan),
-          row(
-                  "HSET",
-                  -4,
-                  "hash",
-                  "2.0.0",
-                  WRITE | DENYOOM | FAST,
-                  "key field value [field value ...]")
+          row("HSET", -4, "hash", "2.0.0", WRITE | DENYOOM | FAST)
+              .syntax("key field value [field value ...]")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = fields given")
               .summary("Sets fields of a hash.")
@@ -158,7 +138,7 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     int deleted = 0;
     for (int i = 2; i < request.argc() && !hash.isEmpty(); i++) {
       if (hash.remove(request.buffer(i), request.offset(i), request.length(i))) {
@@ -176,7 +156,7 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     out.integer(findLive(request, hash, 2) ? 1 : 0);
     request.db().expiredFields(entry, hash);
   }
@@ -192,7 +172,7 @@ public final class HashCommands {
       out.nil();
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     boolean found = replyValue(request, out, hash, 2);
     if (!found) {
       request.db().expiredFields(entry, hash);
@@ -215,7 +195,7 @@ public final class HashCommands {
       head(out, 0, fields && values);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     long now = hash.now();
     head(out, hash.liveSize(), fields && values);
     hash.forEach(
@@ -242,7 +222,7 @@ public final class HashCommands {
       throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     long value = 0;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -272,7 +252,7 @@ public final class HashCommands {
       throw new CommandError("ERR value is NaN or Infinity");
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     LongDouble value = LongDouble.ZERO;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -313,14 +293,13 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
-    out.integer(request.db().hash(entry).size());
+    out.integer(request.values().hash(entry).size());
   }
 
   private static void getSeveral(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
-    HashValue hash = found ? request.db().hash(entry) : null;
-
+    HashValue hash = found ? request.values().hash(entry) : null;
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (hash == null) {
@@ -345,7 +324,7 @@ public final class HashCommands {
   }
 
   private static ElementScan.Walk walk(Request request, Entry entry) {
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     long now = hash.now();
     return (cursor, scan) ->
         hash.scan(
@@ -371,7 +350,7 @@ public final class HashCommands {
       throw new CommandError(Errors.wrongArity(request.command().name()));
     }
     Entry entry = request.writeKey(1);
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     int added = 0;
     int written = 0;
     try {
@@ -400,7 +379,7 @@ public final class HashCommands {
 
   private static void setIfMissing(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     if (findLive(request, hash, 2)) {
       out.integer(0);
       return;
@@ -417,7 +396,7 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     out.integer(findLive(request, hash, 2) ? hash.valueLength() : 0);
     request.db().expiredFields(entry, hash);
   }

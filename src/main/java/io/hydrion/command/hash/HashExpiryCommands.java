@@ -20,24 +20,16 @@ import org.jspecify.annotations.Nullable;
 public final class HashExpiryCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "HEXPIRE",
-                  -6,
-                  "hash",
-                  "7.4.0",
-                  WRITE | FAST,
+          row("HEXPIRE", -6, "hash", "7.4.0", WRITE | FAST)
+              .syntax(
                   "key seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field [field"
                       + " ...]>")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = fields given")
               .summary("Sets the time to live of hash fields in seconds.")
               .run(HashExpiryCommands::expire),
-          row(
-                  "HEXPIREAT",
-                  -6,
-                  "hash",
-                  "7.4.0",
-                  WRITE | FAST,
+          row("HEXPIREAT", -6, "hash", "7.4.0", WRITE | FAST)
+              .syntax(
                   "key unix-time-seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
@@ -45,35 +37,21 @@ public final class HashExpiryCommands {
               .summary("Sets the Unix time in seconds at which hash fields expire.")
               .event("hexpire")
               .run((request, out) -> expire(request, out, FieldOptions.Unit.EXAT)),
-          row(
-                  "HEXPIRETIME",
-                  -5,
-                  "hash",
-                  "7.4.0",
-                  READONLY | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HEXPIRETIME", -5, "hash", "7.4.0", READONLY | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in seconds at which hash fields expire.")
               .run((request, out) -> replyTimes(request, out, 0, 1000)),
-          row(
-                  "HGETDEL",
-                  -5,
-                  "hash",
-                  "8.0.0",
-                  WRITE | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HGETDEL", -5, "hash", "8.0.0", WRITE | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .complexity("O(N), N = fields given")
               .summary("Reads fields of a hash and deletes them.")
               .event("hdel")
               .run(HashExpiryCommands::getAndDelete),
-          row(
-                  "HGETEX",
-                  -5,
-                  "hash",
-                  "8.0.0",
-                  WRITE | FAST,
+          row("HGETEX", -5, "hash", "8.0.0", WRITE | FAST)
+              .syntax(
                   "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT"
                       + " unix-time-milliseconds | PERSIST] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
@@ -82,23 +60,14 @@ public final class HashExpiryCommands {
               .summary("Reads fields of a hash and sets or removes their expiry.")
               .event("hexpire")
               .run(HashExpiryCommands::getAndExpire),
-          row(
-                  "HPERSIST",
-                  -5,
-                  "hash",
-                  "7.4.0",
-                  WRITE | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HPERSIST", -5, "hash", "7.4.0", WRITE | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N), N = fields given")
               .summary("Removes the expiry of hash fields.")
               .run(HashExpiryCommands::persist),
-          row(
-                  "HPEXPIRE",
-                  -6,
-                  "hash",
-                  "7.4.0",
-                  WRITE | FAST,
+          row("HPEXPIRE", -6, "hash", "7.4.0", WRITE | FAST)
+              .syntax(
                   "key milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
@@ -106,12 +75,8 @@ public final class HashExpiryCommands {
               .summary("Sets the time to live of hash fields in milliseconds.")
               .event("hexpire")
               .run((request, out) -> expire(request, out, FieldOptions.Unit.PX)),
-          row(
-                  "HPEXPIREAT",
-                  -6,
-                  "hash",
-                  "7.4.0",
-                  WRITE | FAST,
+          row("HPEXPIREAT", -6, "hash", "7.4.0", WRITE | FAST)
+              .syntax(
                   "key unix-time-milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer"
                       + " field [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
@@ -119,35 +84,21 @@ public final class HashExpiryCommands {
               .summary("Sets the Unix time in milliseconds at which hash fields expire.")
               .event("hexpire")
               .run((request, out) -> expire(request, out, FieldOptions.Unit.PXAT)),
-          row(
-                  "HPEXPIRETIME",
-                  -5,
-                  "hash",
-                  "7.4.0",
-                  READONLY | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HPEXPIRETIME", -5, "hash", "7.4.0", READONLY | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in milliseconds at which hash fields expire.")
               .run((request, out) -> replyTimes(request, out, 0, 1)),
-          row(
-                  "HPTTL",
-                  -5,
-                  "hash",
-                  "7.4.0",
-                  READONLY | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HPTTL", -5, "hash", "7.4.0", READONLY | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
               .summary("Returns the remaining time to live of hash fields in milliseconds.")
               .run((request, out) -> replyTimes(request, out, request.now(), 1)),
-          row(
-                  "HSETEX",
-                  -6,
-                  "hash",
-                  "8.0.0",
-                  WRITE | DENYOOM | FAST,
+          row("HSETEX", -6, "hash", "8.0.0", WRITE | DENYOOM | FAST)
+              .syntax(
                   "key key-condition=[NX | XX]^9.0.0 fields-condition=[FNX | FXX] [EX seconds | PX"
                       + " milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds |"
                       + " KEEPTTL] fields=<FIELDS numfields:integer data=<field value> [...]>")
@@ -157,13 +108,8 @@ public final class HashExpiryCommands {
               .history("9.0.0", "options NX and XX, of Valkey")
               .event("hset")
               .run(HashExpiryCommands::setAndExpire),
-          row(
-                  "HTTL",
-                  -5,
-                  "hash",
-                  "7.4.0",
-                  READONLY | FAST,
-                  "key fields=<FIELDS numfields:integer field [field ...]>")
+          row("HTTL", -5, "hash", "7.4.0", READONLY | FAST)
+              .syntax("key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
@@ -265,7 +211,7 @@ public final class HashExpiryCommands {
       Request request, RespWriter out, Entry entry, boolean found, int first) {
     out.array(request.argc() - first);
     if (found) {
-      return request.db().hash(entry);
+      return request.values().hash(entry);
     }
     for (int i = first; i < request.argc(); i++) {
       out.integer(FIELD_MISSING);
@@ -287,7 +233,7 @@ public final class HashExpiryCommands {
       nameDeleted(request, i);
       return DELETED;
     }
-    request.checkName(request.length(i));
+    request.memory().checkName(request.length(i));
     hash.setExpiry(request.buffer(i), request.offset(i), request.length(i), at);
     return DONE;
   }
@@ -380,7 +326,7 @@ public final class HashExpiryCommands {
       Request request, RespWriter out, Entry entry, boolean found, int first) {
     out.array(request.argc() - first);
     if (found) {
-      HashValue hash = request.db().hash(entry);
+      HashValue hash = request.values().hash(entry);
       long bytes = 0;
       for (int i = first; i < request.argc() && out.collects(); i++) {
         boolean isThere = hash.find(request.buffer(i), request.offset(i), request.length(i));
@@ -402,7 +348,6 @@ public final class HashExpiryCommands {
     FieldOptions.Unit unit = FieldOptions.unit(request, 2);
     boolean persists = request.is(2, "persist");
     long at = unit == null ? Partition.NEVER : FieldOptions.time(request, 3, unit);
-
     int first = FieldOptions.fields(request, unit != null ? 4 : persists ? 3 : 2, NOT_POSITIVE);
     HashValue hash = openValues(request, out, entry, found, first);
     if (hash == null) {
@@ -441,7 +386,7 @@ public final class HashExpiryCommands {
     FieldOptions.OfSet options = new FieldOptions.OfSet();
     options.read(request);
     for (int i = options.first; i < request.argc(); i += 2) {
-      request.checkName(request.length(i));
+      request.memory().checkName(request.length(i));
     }
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
@@ -450,7 +395,7 @@ public final class HashExpiryCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     if (!options.allow(request, hash)) {
       request.db().expiredFields(entry, hash);
       out.integer(0);

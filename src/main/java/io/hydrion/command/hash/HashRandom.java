@@ -38,7 +38,7 @@ final class HashRandom {
       out.nil();
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     if (hash.randomLive(request.random())) {
       out.bulk(hash.bytes(), hash.fieldOffset(), hash.fieldLength());
     } else {
@@ -64,7 +64,7 @@ final class HashRandom {
       out.array(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     if (count < 0) {
       repeated(request, out, hash, -count, values);
     } else {
@@ -103,7 +103,7 @@ final class HashRandom {
     long live = hash.liveSize();
     long count = Math.min(most, live);
     if (live >= DRAWN_FROM && live == hash.size() && count <= live / DRAWN_PART) {
-      request.reserve(count * DRAWN_BYTES);
+      request.memory().reserve(count * DRAWN_BYTES);
       head(out, count, values);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < count) {

@@ -15,29 +15,6 @@ import java.util.List;
 
 /** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
 public final class CommandLogCommands {
-  private static final String HELP =
-      """
-      GET <count> <type>
-          Returns the newest <count> entries (-1: all) of a log. An entry contains:
-          id, time, duration in microseconds or size in bytes, arguments, client address,
-          client name
-      LEN <type>
-          Counts the entries of a log.
-      RESET <type>
-          Clears a log. The types are slow, large-request and large-reply.
-      """;
-
-  private static final String SLOWLOG_HELP =
-      """
-      GET [<count>]
-          Returns the newest <count> entries (default: 10; -1: all). An entry contains:
-          id, time, duration in microseconds, arguments, client address, client name
-      LEN
-          Counts the entries.
-      RESET
-          Clears the log.
-      """;
-
   private static final int SLOWLOG_DEFAULT = 10;
 
   private final Telemetry telemetry;
@@ -53,7 +30,7 @@ public final class CommandLogCommands {
 
   private CommandDefinition commandlog() {
     CommandDefinition container =
-        row("COMMANDLOG", -2, "server", "8.1.0", 0, "")
+        row("COMMANDLOG", -2, "server", "8.1.0", 0)
             .summary("Manages the logs of slow commands, large requests and large replies.")
             .container();
     container
@@ -62,7 +39,7 @@ public final class CommandLogCommands {
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of a log.")
         .run(this::get);
-    container.help("8.1.0").run(Help.of("COMMANDLOG", HELP));
+    container.help("8.1.0").run(Help::subcommands);
     container
         .sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
@@ -80,7 +57,7 @@ public final class CommandLogCommands {
 
   private CommandDefinition slowlog() {
     CommandDefinition container =
-        row("SLOWLOG", -2, "server", "2.2.12", 0, "").summary("Manages the slow log.").container();
+        row("SLOWLOG", -2, "server", "2.2.12", 0).summary("Manages the slow log.").container();
     container
         .sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
         .tips("request_policy:all_nodes", "nondeterministic_output")
@@ -88,15 +65,15 @@ public final class CommandLogCommands {
         .summary("Returns the newest entries of the slow log.")
         .history("4.0.0", "address and name of the client in each entry")
         .run(this::slowlogGet);
-    container.help("6.2.0").run(Help.of("SLOWLOG", SLOWLOG_HELP));
+    container.help("6.2.0").run(Help::subcommands);
     container
-        .sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+        .sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE)
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
         .complexity("O(1)")
         .summary("Counts the entries of the slow log.")
         .run((request, out) -> out.integer(log(Kind.SLOW).size()));
     container
-        .sub("RESET", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+        .sub("RESET", 2, "2.2.12", ADMIN | LOADING | STALE)
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = entries")
         .summary("Clears the slow log.")

@@ -24,36 +24,6 @@ import java.util.Map;
 
 /** Diagnostics: LATENCY, MEMORY and MONITOR. */
 public final class DiagnosticCommands {
-  private static final String LATENCY_HELP =
-      """
-      DOCTOR
-          Reports on the recorded latency spikes.
-      GRAPH <event>
-          Draws a graph of an event's latency spikes.
-      HISTORY <event>
-          Returns the latency spikes of an event with their times.
-      LATEST
-          Returns the latest latency spike of each event.
-      RESET [<event> ...]
-          Deletes the latency spikes of the given events, or of all.
-      HISTOGRAM [COMMAND ...]
-          Returns latency histograms of the given commands, or of all.
-      """;
-
-  private static final String MEMORY_HELP =
-      """
-      DOCTOR
-          Reports memory problems.
-      MALLOC-STATS
-          Returns the statistics of the allocator.
-      PURGE
-          Returns unused memory to the operating system.
-      STATS
-          Returns memory use by purpose.
-      USAGE <key> [SAMPLES <count>]
-          Estimates the bytes of a key and its value from <count> samples (default: 5; 0: all).
-      """;
-
   private final InfoSources sources;
 
   public DiagnosticCommands(InfoSources sources) {
@@ -65,7 +35,7 @@ public final class DiagnosticCommands {
     return List.of(
         latency(),
         memory(),
-        row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Streams every command that the server runs.")
             .run(this::monitor));
@@ -77,11 +47,11 @@ public final class DiagnosticCommands {
       "nondeterministic_output", "request_policy:all_nodes", "response_policy:special"
     };
     CommandDefinition container =
-        row("LATENCY", -2, "server", "2.8.13", 0, "")
+        row("LATENCY", -2, "server", "2.8.13", 0)
             .summary("Shows latency spikes and histograms.")
             .container();
     container
-        .sub("DOCTOR", 2, "2.8.13", flags, "")
+        .sub("DOCTOR", 2, "2.8.13", flags)
         .tips(tips)
         .complexity("O(1)")
         .summary("Reports on the recorded latency spikes in plain words.")
@@ -94,7 +64,7 @@ public final class DiagnosticCommands {
         .complexity("O(1)")
         .summary("Draws a graph of an event's latency spikes.")
         .run(this::latencyGraph);
-    container.help("2.8.13").run(Help.of("LATENCY", LATENCY_HELP));
+    container.help("2.8.13").run(Help::subcommands);
     container
         .sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
         .tips(tips)
@@ -108,7 +78,7 @@ public final class DiagnosticCommands {
         .summary("Returns the latency spikes of an event with their times.")
         .run(this::latencyHistory);
     container
-        .sub("LATEST", 2, "2.8.13", flags, "")
+        .sub("LATEST", 2, "2.8.13", flags)
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns the latest latency spike of every event.")
@@ -127,28 +97,28 @@ public final class DiagnosticCommands {
       "nondeterministic_output", "request_policy:all_shards", "response_policy:special"
     };
     CommandDefinition container =
-        row("MEMORY", -2, "server", "4.0.0", 0, "").summary("Diagnoses memory use.").container();
+        row("MEMORY", -2, "server", "4.0.0", 0).summary("Diagnoses memory use.").container();
     container
-        .sub("DOCTOR", 2, "4.0.0", 0, "")
+        .sub("DOCTOR", 2, "4.0.0", 0)
         .tips(tips)
         .complexity("O(1)")
         .summary("Reports memory problems in plain words.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.doctor(sources))));
-    container.help("4.0.0").run(Help.of("MEMORY", MEMORY_HELP));
+    container.help("4.0.0").run(Help::subcommands);
     container
-        .sub("MALLOC-STATS", 2, "4.0.0", 0, "")
+        .sub("MALLOC-STATS", 2, "4.0.0", 0)
         .tips(tips)
         .complexity("by how much is allocated")
         .summary("Returns the statistics of the allocator.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.allocator(sources))));
     container
-        .sub("PURGE", 2, "4.0.0", 0, "")
+        .sub("PURGE", 2, "4.0.0", 0)
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
         .complexity("by how much is allocated")
         .summary("Returns unused memory to the operating system.")
         .run(this::memoryPurge);
     container
-        .sub("STATS", 2, "4.0.0", 0, "")
+        .sub("STATS", 2, "4.0.0", 0)
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns memory use by purpose.")
@@ -181,8 +151,7 @@ public final class DiagnosticCommands {
       sources.context().commands().all().forEach(command -> addCounts(totals, command, found));
     }
     for (int i = 2; i < request.argc(); i++) {
-      CommandSpec command = sources.context().commands().find(request.text(i));
-      if (command != null) {
+      if (sources.context().commands().find(request.text(i)) instanceof CommandSpec command) {
         addCounts(totals, command, found);
         command.subcommands().values().forEach(sub -> addCounts(totals, sub, found));
       }
@@ -208,8 +177,7 @@ public final class DiagnosticCommands {
 
   private static void addCounts(
       StatsSnapshot totals, CommandSpec command, Map<String, LatencyHistogram> to) {
-    LatencyHistogram counts = totals.latencies(command);
-    if (counts != null) {
+    if (totals.latencies(command) instanceof LatencyHistogram counts) {
       to.put(command.fullName(), counts);
     }
   }
@@ -279,7 +247,7 @@ public final class DiagnosticCommands {
   private void monitor(Request request, RespWriter out) {
     if (request.session().isInTransaction()) {
       out.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
-    } else if (!request.session().isMonitor()) {
+    } else if (!request.session().modes().isMonitor) {
       sources.context().telemetry().monitors().add(request.session());
       out.ok();
     }

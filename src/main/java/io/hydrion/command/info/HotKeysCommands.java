@@ -17,21 +17,6 @@ import java.util.List;
 
 /** HOTKEYS: the keys that cost the most CPU time and network traffic. */
 public final class HotKeysCommands {
-  private static final String HELP =
-      """
-      GET
-          Returns the keys that cost the most, and totals.
-      RESET
-          Drops the results; tracking must have been stopped.
-      START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>]
-          Starts tracking keys by CPU time, network traffic or both. Options are:
-          * COUNT: how many keys to return for each metric, 10 by default.
-          * DURATION: stops by itself after so many seconds.
-          * SAMPLE: tracks one command in so many, chosen at random.
-      STOP
-          Stops tracking and keeps the results.
-      """;
-
   private static final int METRICS_MAX = 2;
   private static final int COUNT_DEFAULT = 10;
   private static final int COUNT_MAX = 64;
@@ -46,26 +31,23 @@ public final class HotKeysCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     CommandDefinition container =
-        row("HOTKEYS", -2, "server", "8.6.0", 0, "")
+        row("HOTKEYS", -2, "server", "8.6.0", 0)
             .summary("Finds the keys that cost the most.")
             .container();
     container
-        .sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT)
         .complexity("O(K), K = keys returned")
         .summary("Returns the keys that cost the most, and totals.")
         .run(this::get);
-    container.help("8.6.1").run(Help.of("HOTKEYS", HELP));
+    container.help("8.6.1").run(Help::subcommands);
     container
-        .sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT)
         .complexity("O(1)")
         .summary("Drops the results.")
         .run(this::reset);
     container
-        .sub(
-            "START",
-            -2,
-            "8.6.0",
-            ADMIN | NOSCRIPT,
+        .sub("START", -2, "8.6.0", ADMIN | NOSCRIPT)
+        .syntax(
             "metrics=<METRICS count:integer [CPU] [NET]> [COUNT k:integer]"
                 + " [DURATION seconds] [SAMPLE ratio:integer]"
                 + " slots=[SLOTS count:integer slot [slot ...]]")
@@ -73,7 +55,7 @@ public final class HotKeysCommands {
         .summary("Starts tracking what keys cost.")
         .run(this::start);
     container
-        .sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT)
         .complexity("O(1)")
         .summary("Stops tracking and keeps the results.")
         .run(this::stop);
@@ -81,8 +63,7 @@ public final class HotKeysCommands {
   }
 
   private void start(Request request, RespWriter out) {
-    HotKeys.Report running = hotKeys().report();
-    if (running != null && running.isActive()) {
+    if (hotKeys().report() instanceof HotKeys.Report running && running.isActive()) {
       throw new CommandError("ERR hotkey tracking session already in progress");
     }
     if (request.argc() < 4 || !request.is(2, "metrics")) {

@@ -36,19 +36,14 @@ public final class InfoCommands {
             .summary("Returns information about the server, in sections.")
             .history("7.0.0", "takes several sections")
             .run(this::info),
-        row(
-                "INFO.HISTORY",
-                -1,
-                "server",
-                "1.0.0",
-                LOADING | STALE,
-                "[SINCE unix-time-milliseconds]")
+        row("INFO.HISTORY", -1, "server", "1.0.0", LOADING | STALE)
+            .syntax("[SINCE unix-time-milliseconds]")
             .acl("dangerous")
             .tips("nondeterministic_output")
             .complexity("O(N), N = samples")
             .summary("Returns the traffic, latency and memory use of the last hour.")
             .run(this::history),
-        row("INFO.WARNINGS", 1, "server", "1.0.0", LOADING | STALE, "")
+        row("INFO.WARNINGS", 1, "server", "1.0.0", LOADING | STALE)
             .acl("dangerous")
             .tips("nondeterministic_output")
             .complexity("O(N), N = stores and replicas")

@@ -162,7 +162,7 @@ public final class InfoSections {
           cluster.view().topology().nodes().stream().filter(Node::isInSync).count());
       out.put(Metric.CLUSTER_QUORUM_TOLERANCE, health.quorumTolerance());
       out.put(Metric.CLUSTER_SHARD_TOLERANCE, health.leastShardTolerance());
-      out.put(Metric.CLUSTER_SET_ASIDE_FILES, sources.persistence().setAside().count());
+      out.put(Metric.CLUSTER_QUARANTINE_FILES, sources.persistence().quarantine().count());
       out.put(Metric.CLUSTER_PROBLEMS, health.problems().size());
     }
   }
@@ -251,8 +251,7 @@ public final class InfoSections {
     if (settings.get(PORT) != 0) {
       out.field("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
     }
-    String path = settings.getOrNull(UNIXSOCKET);
-    if (path != null && !path.isEmpty()) {
+    if (settings.getOrNull(UNIXSOCKET) instanceof String path && !path.isEmpty()) {
       out.field("listener" + number++, "name=unix,bind=" + path);
     }
     if (settings.get(TLS_PORT) != 0) {
@@ -501,8 +500,8 @@ public final class InfoSections {
     out.put(Metric.EVICTED_CLIENTS, context.clientMemory().evictedClients());
     out.put(Metric.EVICTED_UNAUTHENTICATED_CLIENTS, context.clientMemory().logins().closedCount());
     out.put(Metric.EVICTED_SCRIPTS, sources.scripts().evicted());
-    out.put(Metric.TOTAL_EVICTION_EXCEEDED_TIME, now.exceededMs());
-    out.put(Metric.CURRENT_EVICTION_EXCEEDED_TIME, now.exceededNowMs());
+    out.put(Metric.TOTAL_EVICTION_EXCEEDED_TIME, now.exceededMillis());
+    out.put(Metric.CURRENT_EVICTION_EXCEEDED_TIME, now.exceededNowMillis());
     out.put(Metric.KEYSPACE_HITS, totals.keyspaceHits());
     out.put(Metric.KEYSPACE_MISSES, totals.keyspaceMisses());
     out.put(Metric.PUBSUB_CHANNELS, context.pubSub().size(PubSub.Kind.CHANNEL));
@@ -632,8 +631,7 @@ public final class InfoSections {
       return;
     }
     for (CommandSpec command : context.commands().all()) {
-      LatencyHistogram counts = totals.latencies(command);
-      if (counts != null) {
+      if (totals.latencies(command) instanceof LatencyHistogram counts) {
         out.field(
             "latency_percentiles_usec_" + command.fullName(),
             percentiles(command.fullName(), counts));
@@ -652,7 +650,7 @@ public final class InfoSections {
     for (double percent : settings.get(LATENCY_TRACKING_INFO_PERCENTILES)) {
       String name = decimals("%.6f", percent).replaceAll("\\.?0+$", "");
       all.append(all.isEmpty() ? "p" : ",p").append(name).append('=');
-      String micros = decimals("%.3f", counts.percentileNs(percent) / 1000.0);
+      String micros = decimals("%.3f", counts.percentileNanos(percent) / 1000.0);
       all.append(micros);
       out.sample(Metric.LATENCY_PERCENTILES_USEC, micros, "cmd", command, "quantile", name);
     }
@@ -717,7 +715,7 @@ public final class InfoSections {
       try {
         @Nullable Partition partition = shard.partition(db);
         for (int s = 0; partition != null && s < TTL_SAMPLES; s++) {
-          if (!partition.random(entry, ThreadLocalRandom.current(), true)) {
+          if (!partition.scanner().random(entry, ThreadLocalRandom.current(), true)) {
             break;
           }
           sum += Math.max(0, entry.expireAt() - context.clock().millis());

@@ -1,7 +1,6 @@
 package io.hydrion.command.info;
 
 import io.hydrion.cluster.Cluster;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
@@ -9,6 +8,7 @@ import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.execution.metrics.HealthWarning;
 import io.hydrion.execution.metrics.InfoSection;
 import io.hydrion.execution.metrics.InstantaneousMetrics;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;

@@ -6,8 +6,8 @@ import static io.hydrion.execution.metrics.HealthWarning.critical;
 import static io.hydrion.execution.metrics.HealthWarning.warning;
 
 import io.hydrion.config.value.MaxmemoryPolicy;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
@@ -171,7 +171,7 @@ public final class MemoryReport {
       findings.add(
           warning(
               "maxmemory-too-high",
-              "maxmemory is more than this machine or heap has room for. The limit in force is "
+              "maxmemory is more than this machine or heap can hold. The limit in force is "
                   + MemoryStats.human(limit)
                   + ".",
               "Lower it, or add memory."));

@@ -14,7 +14,7 @@ import java.util.Locale;
  * @param clients clients and their buffers
  * @param tables the tables that lead to the records
  * @param others all parts but the keys
- * @param active {@code used} with the free room in slabs
+ * @param active {@code used} with the free space in slabs
  * @param resident the same with the empty slabs
  * @param rss what the process has taken from the system
  */

@@ -123,8 +123,8 @@ public final class MetricHistory {
       latencies = stats.latenciesSinceStart();
       recent = latencies.minus(before);
     }
-    sample.set(Column.P50_NS, recent.total() > 0 ? recent.percentileNs(50) : NONE);
-    sample.set(Column.P99_NS, recent.total() > 0 ? recent.percentileNs(99) : NONE);
+    sample.set(Column.P50_NS, recent.total() > 0 ? recent.percentileNanos(50) : NONE);
+    sample.set(Column.P99_NS, recent.total() > 0 ? recent.percentileNanos(99) : NONE);
   }
 
   private static void memory(Sample sample, MemoryBudget budget) {

@@ -65,12 +65,8 @@ public final class DumpCommands {
 
   private static CommandDefinition.Builder restores(
       String name, String group, String since, int flags) {
-    return row(
-            name,
-            -4,
-            group,
-            since,
-            flags,
+    return row(name, -4, group, since, flags)
+        .syntax(
             "key ttl serialized-value [REPLACE]^3.0.0 [ABSTTL]^5.0.0 [IDLETIME seconds]^5.0.0"
                 + " [FREQ frequency]^5.0.0")
         .keys(1, 1, 1, "OW UPDATE")
@@ -170,7 +166,7 @@ public final class DumpCommands {
         request.worker().context().flags().skipsChecksums())) {
       throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     try {
       int end = request.offset(3) + request.length(3) - FOOT_BYTES;
       new RdbReader(
@@ -180,7 +176,7 @@ public final class DumpCommands {
               Bytes.getShort(request.bytes(3), end),
               new ValueBuilder(draft, draft.partition(), draft.entry())
                   .limitObjects(MemoryCheck.valueBytesMax(request)))
-          .readValueWithElementsUpTo(request.elementLengthMax());
+          .readValueWithElementsUpTo(request.memory().elementLengthMax());
     } catch (RdbFormatException corrupt) {
       LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());
       throw new CommandError("ERR Bad data format");

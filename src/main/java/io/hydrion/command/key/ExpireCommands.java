@@ -18,25 +18,15 @@ import java.util.List;
 public final class ExpireCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "EXPIRE",
-                  -3,
-                  "generic",
-                  "1.0.0",
-                  WRITE | FAST,
-                  "key seconds [NX | XX | GT | LT]^7.0.0")
+          row("EXPIRE", -3, "generic", "1.0.0", WRITE | FAST)
+              .syntax("key seconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
               .summary("Sets a key's time to live in seconds.")
               .history("7.0.0", "options NX, XX, GT and LT")
               .run(ExpireCommands::expire),
-          row(
-                  "EXPIREAT",
-                  -3,
-                  "generic",
-                  "1.2.0",
-                  WRITE | FAST,
-                  "key unix-time-seconds [NX | XX | GT | LT]^7.0.0")
+          row("EXPIREAT", -3, "generic", "1.2.0", WRITE | FAST)
+              .syntax("key unix-time-seconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
               .summary("Sets the Unix time in seconds at which a key expires.")
@@ -53,26 +43,16 @@ public final class ExpireCommands {
               .complexity("O(1)")
               .summary("Removes the expiry of a key.")
               .run(ExpireCommands::persist),
-          row(
-                  "PEXPIRE",
-                  -3,
-                  "generic",
-                  "2.6.0",
-                  WRITE | FAST,
-                  "key milliseconds [NX | XX | GT | LT]^7.0.0")
+          row("PEXPIRE", -3, "generic", "2.6.0", WRITE | FAST)
+              .syntax("key milliseconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
               .summary("Sets a key's time to live in milliseconds.")
               .history("7.0.0", "options NX, XX, GT and LT")
               .event("expire")
               .run((request, out) -> expire(request, out, 1, request.now())),
-          row(
-                  "PEXPIREAT",
-                  -3,
-                  "generic",
-                  "2.6.0",
-                  WRITE | FAST,
-                  "key unix-time-milliseconds [NX | XX | GT | LT]^7.0.0")
+          row("PEXPIREAT", -3, "generic", "2.6.0", WRITE | FAST)
+              .syntax("key unix-time-milliseconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
               .summary("Sets the Unix time in milliseconds at which a key expires.")

@@ -24,13 +24,8 @@ import java.util.List;
 public final class GenericCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "COPY",
-                  -3,
-                  "generic",
-                  "6.2.0",
-                  WRITE | DENYOOM,
-                  "source destination [DB destination-db] [REPLACE]")
+          row("COPY", -3, "generic", "6.2.0", WRITE | DENYOOM)
+              .syntax("source destination [DB destination-db] [REPLACE]")
               .keys(1, 1, 1, "RO ACCESS")
               .keys(2, 2, 1, "OW UPDATE")
               .complexity("O(N), N = elements of the value; O(1) for a string")

@@ -6,7 +6,7 @@ import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.Partition;
+import io.hydrion.store.PartitionScanner;
 import io.hydrion.util.NameBatch;
 import io.hydrion.util.Slots;
 import java.nio.ByteBuffer;
@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Selects the keys of a scan that match a pattern, have a type and have not expired. */
-final class KeyFilter implements Partition.Visitor {
+final class KeyFilter implements PartitionScanner.Visitor {
   /** Names are copied to be removed, logged and announced. Active expiry finds the others. */
   private static final int EXPIRED_BYTES_MAX = 1 << 20;
 

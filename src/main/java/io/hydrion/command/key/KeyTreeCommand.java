@@ -45,12 +45,8 @@ public final class KeyTreeCommand {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row(
-                "KEYS.TREE",
-                -2,
-                "generic",
-                "1.0.0",
-                READONLY | NOSCRIPT | NO_MULTI | SKIP_SLOWLOG,
+        row("KEYS.TREE", -2, "generic", "1.0.0", READONLY | NOSCRIPT | NO_MULTI | SKIP_SLOWLOG)
+            .syntax(
                 "cursor [PREFIX prefix] [DELIMITER delimiter] [MATCH pattern] [TYPE type]"
                     + " [SORTBY order] [LIMIT limit:integer] [COUNT count]")
             .tips("nondeterministic_output")
@@ -100,7 +96,7 @@ public final class KeyTreeCommand {
       }
     }
     Page page = new Page(walk, options, cursor, count);
-    request.await(page::read, (again, reply) -> page.writeTo(reply), page::end);
+    request.suspension().await(page::read, (again, reply) -> page.writeTo(reply), page::end);
   }
 
   private static byte[] bytes(Request request, int i, int most) {

@@ -29,12 +29,8 @@ public final class MigrateCommand {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row(
-                "MIGRATE",
-                -6,
-                "generic",
-                "2.6.0",
-                WRITE,
+        row("MIGRATE", -6, "generic", "2.6.0", WRITE)
+            .syntax(
                 "host port key_or_empty_string=<key | empty_string=''> destination-db timeout"
                     + " [COPY]^3.0.0 [REPLACE]^3.0.0"
                     + " authentication=[AUTH password^4.0.7 | <AUTH2 username password>^6.0.0]"

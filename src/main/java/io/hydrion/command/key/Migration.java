@@ -150,7 +150,7 @@ public final class Migration {
       closeUnlessAwaiting();
     }
     if (awaits) {
-      request.awaitToWrite(this::exchange, this::proceed, this::closeUnlessAwaiting);
+      request.suspension().awaitToWrite(this::exchange, this::proceed, this::closeUnlessAwaiting);
     } else {
       reply(out);
     }

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
 
+import io.hydrion.command.Help;
 import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -32,25 +33,11 @@ public final class ObjectCommands {
           + " when switching between policies at runtime LRU and LFU data will take some time to"
           + " adjust.";
 
-  private static final List<String> HELP =
-      List.of(
-          "OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-          "ENCODING <key>",
-          "    Shows how the value is stored.",
-          "FREQ <key>",
-          "    Shows the LFU counter of the key, a logarithm of its use.",
-          "IDLETIME <key>",
-          "    Shows how many seconds ago the key was last used.",
-          "REFCOUNT <key>",
-          "    Counts the references to the value.",
-          "HELP",
-          "    Shows this text.");
-
   private ObjectCommands() {}
 
   private static CommandDefinition object() {
     CommandDefinition command =
-        row("OBJECT", -2, "generic", "2.2.3", 0, "")
+        row("OBJECT", -2, "generic", "2.2.3", 0)
             .summary("Shows how values are stored and used.")
             .container();
     command
@@ -67,7 +54,7 @@ public final class ObjectCommands {
         .complexity("O(1)")
         .summary("Returns the LFU counter of a key.")
         .run(ObjectCommands::frequency);
-    command.help("6.2.0").run(ObjectCommands::help);
+    command.help("6.2.0").run(Help::subcommands);
     command
         .sub("IDLETIME", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
@@ -119,7 +106,7 @@ public final class ObjectCommands {
   }
 
   private static boolean fitsListpack(Request request, Entry entry) {
-    return request.db().list(entry).fitsListpack();
+    return request.values().list(entry).fitsListpack();
   }
 
   private static void frequency(Request request, RespWriter out) {
@@ -138,11 +125,6 @@ public final class ObjectCommands {
     } else {
       out.integer(figure);
     }
-  }
-
-  private static void help(Request request, RespWriter out) {
-    out.array(HELP.size());
-    HELP.forEach(out::simple);
   }
 
   private static void idleTime(Request request, RespWriter out) {

@@ -28,19 +28,14 @@ public final class ScanCommands {
               .complexity("O(N), N = keys of the database")
               .summary("Lists the keys that match a glob pattern.")
               .run(ScanCommands::keys),
-          row("RANDOMKEY", 1, "generic", "1.0.0", READONLY, "")
+          row("RANDOMKEY", 1, "generic", "1.0.0", READONLY)
               .tips(
                   "request_policy:all_shards", "response_policy:special", "nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns a random key.")
               .run(ScanCommands::randomKey),
-          row(
-                  "SCAN",
-                  -2,
-                  "generic",
-                  "2.8.0",
-                  READONLY,
-                  "cursor [MATCH pattern] [COUNT count] [TYPE type]^6.0.0")
+          row("SCAN", -2, "generic", "2.8.0", READONLY)
+              .syntax("cursor [MATCH pattern] [COUNT count] [TYPE type]^6.0.0")
               .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
               .complexity("O(1) a call, O(N) for a whole walk, N = keys")
               .summary("Iterates over the keys of the database.")
@@ -117,7 +112,7 @@ public final class ScanCommands {
         for (long until = filter.visited() + KEYS_A_LOCK;
             slot < end && filter.visited() < until;
             slot++) {
-          partition.forEach(slot, request.walker(), filter);
+          partition.scanner().forEach(slot, request.walker(), filter);
           if (filter.isFull()) {
             return false;
           }
@@ -142,7 +137,7 @@ public final class ScanCommands {
       request.beginStep(shard.index());
       try {
         Partition partition = shard.partition(request.db().index());
-        if (partition != null && partition.random(entry, request.random())) {
+        if (partition != null && partition.scanner().random(entry, request.random())) {
           byte[] key = entry.copyKey();
           entry.key(key, 0, key.length, keyspace.seed());
           if (!keyspace.isHidden(entry.slot()) && request.db().peek(entry)) {
@@ -206,8 +201,7 @@ public final class ScanCommands {
     options.read();
     KeyFilter filter = new KeyFilter(request, true);
     filter.match(options.pattern());
-    String type = options.type();
-    if (type != null) {
+    if (options.type() instanceof String type) {
       filter.type(type);
     }
     long next = scan(request, filter, options.cursor(), options.count());
@@ -247,7 +241,7 @@ public final class ScanCommands {
                 || filter.found().bytes() > ScanOptions.REPLY_BYTES) {
               return bucket << SLOT_BITS | slot;
             }
-            bucket = partition.scan(slot, bucket, request.walker(), filter);
+            bucket = partition.scanner().scan(slot, bucket, request.walker(), filter);
             filter.removeExpired();
           } else {
             bucket = 0;

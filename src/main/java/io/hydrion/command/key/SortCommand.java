@@ -39,12 +39,8 @@ import org.jspecify.annotations.Nullable;
 public final class SortCommand {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "SORT",
-                  -2,
-                  "generic",
-                  "1.0.0",
-                  WRITE | DENYOOM | ALL_SHARDS,
+          row("SORT", -2, "generic", "1.0.0", WRITE | DENYOOM | ALL_SHARDS)
+              .syntax(
                   "key [BY pattern#1] [LIMIT offset count] [GET pattern#1 [GET pattern ...]] [ASC |"
                       + " DESC] [sorting=ALPHA] [STORE destination]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -58,12 +54,8 @@ public final class SortCommand {
               .summary("Sorts a list, set or sorted set, and can store the result.")
               .event("sortstore")
               .run(SortCommand::sort),
-          row(
-                  "SORT_RO",
-                  -2,
-                  "generic",
-                  "7.0.0",
-                  READONLY | ALL_SHARDS,
+          row("SORT_RO", -2, "generic", "7.0.0", READONLY | ALL_SHARDS)
+              .syntax(
                   "key [BY pattern#1] [LIMIT offset count] [GET pattern#1 [GET pattern ...]] [ASC |"
                       + " DESC] [sorting=ALPHA]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -216,7 +208,7 @@ public final class SortCommand {
     }
     if (request.is(i, "get") && rest >= 1) {
       if (wanted.isEmpty()) {
-        request.reserve(2L * request.byteCount()); // all patterns are kept
+        request.memory().reserve(2L * request.byteCount()); // all patterns are kept
       }
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
@@ -244,9 +236,9 @@ public final class SortCommand {
   /** Copies the relevant elements. */
   private void copy(Entry entry) {
     switch (entry.type()) {
-      case LIST -> copyList(request.db().list(entry));
-      case SET -> copySet(request.db().set(entry));
-      default -> copySortedSet(request.db().sortedSet(entry));
+      case LIST -> copyList(request.values().list(entry));
+      case SET -> copySet(request.values().set(entry));
+      default -> copySortedSet(request.values().sortedSet(entry));
     }
   }
 
@@ -366,7 +358,7 @@ public final class SortCommand {
       } else if (find(by, i)) {
         weights[i] =
             DoubleText.parseBound(
-                request.scratchCopy(value, valueOffset, valueLength), 0, valueLength);
+                request.memory().scratchCopy(value, valueOffset, valueLength), 0, valueLength);
       }
       numbers &= !Double.isNaN(weights[i]);
     }
@@ -409,7 +401,7 @@ public final class SortCommand {
     if (entry.type() != ValueType.HASH) {
       return false;
     }
-    HashValue hash = request.db().hash(entry);
+    HashValue hash = request.values().hash(entry);
     if (!hash.findLive(ByteBuffer.wrap(pattern), at, pattern.length - at)) {
       request.db().expiredFields(entry, hash);
       return false;
@@ -465,7 +457,7 @@ public final class SortCommand {
     if (!wanted.isEmpty()) {
       MemoryCheck.forValue(request, wantedBytes());
     }
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     ListValue list = draft.list();
     for (int i : order) {
       if (wanted.isEmpty()) {

@@ -28,12 +28,8 @@ import org.jspecify.annotations.Nullable;
 public final class ListBatchMoves {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "BLMOVEM",
-                  -6,
-                  "list",
-                  "8.10.0",
-                  WRITE | DENYOOM | BLOCKING,
+          row("BLMOVEM", -6, "list", "8.10.0", WRITE | DENYOOM | BLOCKING)
+              .syntax(
                   "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
                       + " timeout:double how-many=[selector=<COUNT count | EXACTLY exactly:integer>"
                       + " ordering=<OBO | BULK>]")
@@ -44,12 +40,8 @@ public final class ListBatchMoves {
                   "Moves several elements from one list to another, and waits until there are"
                       + " enough.")
               .run((request, out) -> new ListBatchMoves(request, out, 6).run()),
-          row(
-                  "LMOVEM",
-                  -5,
-                  "list",
-                  "8.10.0",
-                  WRITE | DENYOOM,
+          row("LMOVEM", -5, "list", "8.10.0", WRITE | DENYOOM)
+              .syntax(
                   "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
                       + " how-many=[selector=<COUNT count | EXACTLY exactly:integer> ordering=<OBO"
                       + " | BULK>]")
@@ -85,8 +77,7 @@ public final class ListBatchMoves {
   }
 
   private void run() {
-    String error = parse();
-    if (error != null) {
+    if (parse() instanceof String error) {
       throw new CommandError(error);
     }
     long timeoutMillis = 0;
@@ -94,11 +85,11 @@ public final class ListBatchMoves {
       timeoutMillis = BlockingOptions.seconds(request, 5);
     }
     Entry source = request.key(1);
-    ListValue list = ListQueues.find(request, source) ? request.db().list(source) : null;
+    ListValue list = ListQueues.find(request, source) ? request.values().list(source) : null;
     if (list != null && list.size() >= least) {
       move(source, list);
     } else if (options == 6 && request.mayBlock()) {
-      request.block(1, 1, timeoutMillis, RespWriter::nilArray);
+      request.suspension().block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nilArray();
     }
@@ -148,7 +139,7 @@ public final class ListBatchMoves {
     boolean isThere = db.write(target);
     Database.require(target, ValueType.LIST);
     List<byte[]> moved = elements(again(source), n);
-    ListValue to = db.otherList(target);
+    ListValue to = db.values().otherList(target);
     try {
       push(to, moved);
     } catch (NoMemoryException full) {
@@ -171,7 +162,7 @@ public final class ListBatchMoves {
   private ListValue again(Entry source) {
     boolean found = request.db().peek(source);
     assert found;
-    return request.db().list(source);
+    return request.values().list(source);
   }
 
   /** Copies the elements to move, in their final order. */
@@ -180,8 +171,8 @@ public final class ListBatchMoves {
     from.seek(first);
     long bytes = ListCommands.replyBytes(from, n);
     out.expect(bytes);
-    // A long copy may take twice its length, and the target needs its room beside that.
-    request.reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
+    // A long copy may take twice its length, and the target needs its space beside that.
+    request.memory().reserve((long) n * BYTES_AN_ELEMENT + 3 * bytes);
     List<byte[]> elements = new ArrayList<>(n);
     from.visit(n, (a, at, len) -> elements.add(Buffers.copy(a, at, len)));
     if (isReversed) {
@@ -190,7 +181,7 @@ public final class ListBatchMoves {
     return elements;
   }
 
-  /** Adds all elements, or none when there is no room. */
+  /** Adds all elements, or none when there is no memory. */
   private void push(ListValue to, List<byte[]> elements) {
     int pushed = 0;
     try {

@@ -32,20 +32,15 @@ public final class ListCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the elements of a list.")
-              .run((request, out) -> out.integer(request.db().list(request.readKey(1)).size())),
+              .run((request, out) -> out.integer(request.values().list(request.readKey(1)).size())),
           row("LPOP", -2, "list", "1.0.0", WRITE | FAST, "key [count]^6.2.0")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .complexity("O(N), N = elements returned")
               .summary("Removes and returns elements at the head of a list.")
               .history("6.2.0", "a count")
               .run((request, out) -> pop(request, out, true)),
-          row(
-                  "LPOS",
-                  -3,
-                  "list",
-                  "6.0.6",
-                  READONLY,
-                  "key element [RANK rank] [COUNT num-matches] [MAXLEN len]")
+          row("LPOS", -3, "list", "6.0.6", READONLY)
+              .syntax("key element [RANK rank] [COUNT num-matches] [MAXLEN len]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = elements of the list; less with MAXLEN or near an end")
               .summary("Finds the indexes at which a list has an element.")
@@ -116,7 +111,7 @@ public final class ListCommands {
       out.nil();
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
     } else if (!seek(list, request.longAt(2))) {
@@ -147,7 +142,7 @@ public final class ListCommands {
       out.integer(0);
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     list.end(true);
     do {
       if (list.is(request.buffer(3), request.offset(3), request.length(3))) {
@@ -178,7 +173,7 @@ public final class ListCommands {
       }
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     if (!several) {
       popOne(request, out, entry, list, front);
     } else {
@@ -278,7 +273,7 @@ public final class ListCommands {
   private static void positions(Request request, RespWriter out, Search search) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     if (search.count >= 0) {
       out.array(found ? positions(request, list, search, null) : 0);
       if (found) {
@@ -316,7 +311,7 @@ public final class ListCommands {
       out.integer(0);
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     int last = request.argc() - 1;
     int i = 2;
     try {
@@ -347,7 +342,7 @@ public final class ListCommands {
     if (!request.isLong(2) || !request.isLong(3)) {
       throw new CommandError(Errors.NOT_INTEGER);
     }
-    ListValue list = request.db().list(request.readKey(1));
+    ListValue list = request.values().list(request.readKey(1));
     long size = list.size();
     long start = start(request.longAt(2), size);
     long n = Math.max(0, end(request.longAt(3), size) - start);
@@ -378,7 +373,7 @@ public final class ListCommands {
       out.integer(0);
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     boolean forward = count >= 0;
     long most = count == 0 ? Long.MAX_VALUE : Math.abs(count);
     long removed = 0;
@@ -403,7 +398,7 @@ public final class ListCommands {
     if (!request.db().write(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
     } else if (!seek(list, request.longAt(2))) {
@@ -424,7 +419,7 @@ public final class ListCommands {
       out.ok();
       return;
     }
-    ListValue list = request.db().list(entry);
+    ListValue list = request.values().list(entry);
     long size = list.size();
     long start = start(request.longAt(2), size);
     long end = end(request.longAt(3), size);

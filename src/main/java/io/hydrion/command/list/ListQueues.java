@@ -24,12 +24,8 @@ import java.util.List;
 public final class ListQueues {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "BLMOVE",
-                  6,
-                  "list",
-                  "6.2.0",
-                  WRITE | DENYOOM | BLOCKING,
+          row("BLMOVE", 6, "list", "6.2.0", WRITE | DENYOOM | BLOCKING)
+              .syntax(
                   "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
                       + " timeout:double")
               .keys(1, 1, 1, "RW ACCESS DELETE")
@@ -37,13 +33,8 @@ public final class ListQueues {
               .complexity("O(1)")
               .summary("Moves an element from one list to another, and waits if there is none.")
               .run(ListQueues::blmove),
-          row(
-                  "BLMPOP",
-                  -5,
-                  "list",
-                  "7.0.0",
-                  WRITE | BLOCKING,
-                  "timeout:double numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
+          row("BLMPOP", -5, "list", "7.0.0", WRITE | BLOCKING)
+              .syntax("timeout:double numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
               .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
               .complexity("O(N+M), N = keys, M = elements returned")
               .summary(
@@ -66,13 +57,8 @@ public final class ListQueues {
                       + " all are empty.")
               .history("6.0.0", "the timeout may have a fraction")
               .run((request, out) -> popOrWait(request, out, false)),
-          row(
-                  "BRPOPLPUSH",
-                  4,
-                  "list",
-                  "2.2.0",
-                  WRITE | DENYOOM | BLOCKING,
-                  "source destination timeout:double")
+          row("BRPOPLPUSH", 4, "list", "2.2.0", WRITE | DENYOOM | BLOCKING)
+              .syntax("source destination timeout:double")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
               .complexity("O(1)")
@@ -82,25 +68,15 @@ public final class ListQueues {
               .history("6.0.0", "the timeout may have a fraction")
               .deprecated("6.2.0", "`BLMOVE` from `RIGHT` to `LEFT`")
               .run((request, out) -> moveOrWait(request, out, false, true)),
-          row(
-                  "LMOVE",
-                  5,
-                  "list",
-                  "6.2.0",
-                  WRITE | DENYOOM,
-                  "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>")
+          row("LMOVE", 5, "list", "6.2.0", WRITE | DENYOOM)
+              .syntax("source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
               .complexity("O(1)")
               .summary("Moves an element from one list to another.")
               .run(ListQueues::lmove),
-          row(
-                  "LMPOP",
-                  -4,
-                  "list",
-                  "7.0.0",
-                  WRITE,
-                  "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
+          row("LMPOP", -4, "list", "7.0.0", WRITE)
+              .syntax("numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
               .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
               .complexity("O(N+M), N = keys, M = elements returned")
               .summary("Removes and returns elements of the first non-empty list.")
@@ -136,7 +112,7 @@ public final class ListQueues {
       move(request, out, source, fromFront, toFront);
       nameMove(request, fromFront, toFront);
     } else if (request.mayBlock()) {
-      request.block(1, 1, timeoutMillis, RespWriter::nilArray);
+      request.suspension().block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nil();
     }
@@ -172,7 +148,7 @@ public final class ListQueues {
   private static void block(
       Request request, RespWriter out, int firstKey, int lastKey, long timeoutMillis) {
     if (request.mayBlock()) {
-      request.block(firstKey, lastKey, timeoutMillis, RespWriter::nilArray);
+      request.suspension().block(firstKey, lastKey, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nilArray();
     }
@@ -188,7 +164,7 @@ public final class ListQueues {
     for (int i = firstKey; i < firstKey + keys; i++) {
       Entry entry = request.key(i);
       if (find(request, entry)) {
-        ListValue list = request.db().list(entry);
+        ListValue list = request.values().list(entry);
         out.array(2);
         out.bulk(request.buffer(i), request.offset(i), request.length(i));
         boolean front = MultiPopOptions.isFirst(options);
@@ -207,7 +183,7 @@ public final class ListQueues {
     for (int i = 1; i <= last; i++) {
       Entry entry = request.key(i);
       if (find(request, entry)) {
-        ListValue list = request.db().list(entry);
+        ListValue list = request.values().list(entry);
         out.array(2);
         out.bulk(request.buffer(i), request.offset(i), request.length(i));
         ListCommands.popOne(request, out, entry, list, front);
@@ -239,7 +215,7 @@ public final class ListQueues {
   private static void move(
       Request request, RespWriter out, Entry source, boolean fromFront, boolean toFront) {
     Database db = request.db();
-    ListValue from = db.list(source);
+    ListValue from = db.values().list(source);
     if (request.length(1) == request.length(2)
         && Bytes.equal(
             request.bytes(1),
@@ -252,7 +228,7 @@ public final class ListQueues {
     }
     Entry target = request.otherKey(2);
     db.write(target);
-    ListValue to = db.otherList(target);
+    ListValue to = db.values().otherList(target);
     from = again(db, source); // the lookup may have removed an expired key
     from.end(fromFront);
     out.expect(from.length());
@@ -266,7 +242,7 @@ public final class ListQueues {
   private static ListValue again(Database db, Entry entry) {
     boolean found = db.peek(entry);
     assert found;
-    return db.list(entry);
+    return db.values().list(entry);
   }
 
   /** Moves an element of a list to an end of the same list. */

@@ -63,7 +63,7 @@ public final class ReplicationCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY, "")
+        row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY)
             .syscmd()
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
@@ -71,22 +71,17 @@ public final class ReplicationCommands {
             .run(this::configure),
         primary("REPLICAOF", "5.0.0").run(this::follow),
         primary("SLAVEOF", "1.0.0").deprecated("5.0.0", "`REPLICAOF`").run(this::follow),
-        row("ROLE", 1, "server", "2.8.12", NOSCRIPT | LOADING | STALE | FAST, "")
+        row("ROLE", 1, "server", "2.8.12", NOSCRIPT | LOADING | STALE | FAST)
             .acl("admin", "dangerous")
             .complexity("O(1)")
             .summary("Returns the server's replication role.")
             .run((request, out) -> new ReplicationReport(context, replication, loading).role(out)),
-        row(
-                "FAILOVER",
-                -1,
-                "server",
-                "6.2.0",
-                ADMIN | NOSCRIPT | STALE,
-                "target=[TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]")
+        row("FAILOVER", -1, "server", "6.2.0", ADMIN | NOSCRIPT | STALE)
+            .syntax("target=[TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]")
             .complexity("O(1)")
             .summary("Hands the role of the primary over to one of its replicas.")
             .run(this::failOver),
-        row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES, "")
+        row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES)
             .summary("Sends a snapshot of all databases, and then all changes.")
             .run(
                 (request, out) -> {
@@ -102,13 +97,8 @@ public final class ReplicationCommands {
   private static final int SYNCHRONIZES = NO_ASYNC_LOADING | ADMIN | NO_MULTI | NOSCRIPT;
 
   private static CommandDefinition.Builder primary(String name, String since) {
-    return row(
-            name,
-            3,
-            "server",
-            since,
-            ADMIN | NOSCRIPT | STALE | NO_ASYNC_LOADING,
-            "args=<host-port=[host port] | no-one=[no=NO one=ONE]>")
+    return row(name, 3, "server", since, ADMIN | NOSCRIPT | STALE | NO_ASYNC_LOADING)
+        .syntax("args=<host-port=[host port] | no-one=[no=NO one=ONE]>")
         .complexity("O(1)")
         .summary("Makes the server a replica of another one, or a primary.");
   }
@@ -377,7 +367,7 @@ public final class ReplicationCommands {
     } else if (!request.text(1).equals(replication.history().ids().id())) {
       out.error("ERR PSYNC FAILOVER replid must match my replid.");
     } else if (request.mayBlock()) {
-      request.await(replication::lead, this::synchronize);
+      request.suspension().await(replication::lead, this::synchronize);
     }
   }
 
@@ -417,8 +407,7 @@ public final class ReplicationCommands {
     if (link != null && !link.isUp()) {
       throw new CommandError("NOMASTERLINK Can't SYNC while not connected with my master");
     }
-    Cluster cluster = currentCluster.get();
-    if (cluster != null && !cluster.hasMajority()) {
+    if (currentCluster.get() instanceof Cluster cluster && !cluster.hasMajority()) {
       // After a restart, a copy of this node could replace the only complete one.
       throw new CommandError("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
     }
@@ -432,12 +421,14 @@ public final class ReplicationCommands {
     if (replicas.copyError(replica) instanceof String error) {
       throw new CommandError(error);
     }
-    request.await(
-        () -> replicas.copyTo(replica, tellsPlace),
-        (then, reply) -> {
-          if (replica.wantsFileOnly()) {
-            session.output().close(true); // gently: the client is still reading
-          }
-        });
+    request
+        .suspension()
+        .await(
+            () -> replicas.copyTo(replica, tellsPlace),
+            (then, reply) -> {
+              if (replica.wantsFileOnly()) {
+                session.output().close(true); // gently: the client is still reading
+              }
+            });
   }
 }

@@ -73,8 +73,13 @@ public final class WaitCommands {
     long wanted = request.longAt(1);
     replicas.await(
         request.session(), () -> replicas.count(offset, Replica::acknowledged) >= wanted);
-    request.block( // for time only, not for keys
-        1, 0, timeoutMillis, late -> late.integer(replicas.count(offset, Replica::acknowledged)));
+    request
+        .suspension()
+        .block( // for time only, not for keys
+            1,
+            0,
+            timeoutMillis,
+            late -> late.integer(replicas.count(offset, Replica::acknowledged)));
   }
 
   private void waitForLogs(Request request, RespWriter out) {
@@ -126,7 +131,7 @@ public final class WaitCommands {
     if (log != null && local > 0 && log.policy() != FsyncPolicy.NO) {
       boolean unused = log.whenSynced(position, new Notice(replicas));
     }
-    request.block(1, 0, timeoutMillis, reply); // for time only, not for keys
+    request.suspension().block(1, 0, timeoutMillis, reply); // for time only, not for keys
   }
 
   private static final String NOT_LOGGED =

@@ -25,27 +25,6 @@ import java.util.List;
 
 /** FCALL, and FUNCTION, which manages function libraries. */
 public final class FunctionCommands {
-  private static final String HELP =
-      """
-      DELETE <library-name>
-          Deletes a library.
-      DUMP
-          Serializes all libraries in a form that RESTORE accepts.
-      FLUSH [ASYNC|SYNC]
-          Deletes all libraries.
-      KILL
-          Stops a function that has been running for long, unless it has written.
-      LIST [LIBRARYNAME <pattern>] [WITHCODE]
-          Lists libraries and their functions.
-      LOAD [REPLACE] <code>
-          Loads a library.
-      RESTORE <dump> [FLUSH|APPEND|REPLACE]
-          Restores the libraries of a dump: replaces all libraries, adds to them, or replaces those
-          with the same names.
-      STATS
-          Shows the running function and the number of libraries and functions.
-      """;
-
   /** Changes to libraries run one at a time, and never while a function runs. */
   private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
 
@@ -73,13 +52,8 @@ public final class FunctionCommands {
 
   private CommandDefinition.Builder call(String name, int kind, String keyFlags, String note) {
     int flags = ScriptCommands.RUNS | kind;
-    return row(
-            name,
-            -3,
-            "scripting",
-            "7.0.0",
-            flags,
-            "function numkeys [key [key ...]] [arg [arg ...]]")
+    return row(name, -3, "scripting", "7.0.0", flags)
+        .syntax("function numkeys [key [key ...]] [arg [arg ...]]")
         .keys(KeySpec.keyNum(2, keyFlags))
         .note(note)
         .flagsBy(arguments -> functions().flags(arguments, flags))
@@ -88,23 +62,23 @@ public final class FunctionCommands {
 
   private CommandDefinition function() {
     CommandDefinition command =
-        row("FUNCTION", -2, "scripting", "7.0.0", 0, "")
+        row("FUNCTION", -2, "scripting", "7.0.0", 0)
             .summary("Manages function libraries.")
             .container();
     changes(command, "DELETE", 3, 0, "library-name")
         .summary("Deletes a library.")
         .run(this::delete);
     command
-        .sub("DUMP", 2, "7.0.0", NOSCRIPT, "")
+        .sub("DUMP", 2, "7.0.0", NOSCRIPT)
         .complexity("O(N), N = libraries")
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
         .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
     changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
         .summary("Deletes all libraries.")
         .run(this::flush);
-    command.help("7.0.0").run(Help.of("FUNCTION", HELP));
+    command.help("7.0.0").run(Help::subcommands);
     command
-        .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
+        .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY)
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running function.")
@@ -122,7 +96,7 @@ public final class FunctionCommands {
         .summary("Restores the libraries serialized by FUNCTION DUMP.")
         .run(this::restore);
     command
-        .sub("STATS", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
+        .sub("STATS", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY)
         .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
         .complexity("O(1)")
         .summary("Shows the running function and the number of libraries and functions.")

@@ -22,22 +22,6 @@ public final class ScriptCommands {
   static final String READ_KEYS =
       "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS";
 
-  private static final String HELP =
-      """
-      DEBUG (YES|SYNC|NO)
-          Not supported: there is no debugger.
-      EXISTS <sha1> [<sha1> ...]
-          Checks which scripts are cached.
-      FLUSH [ASYNC|SYNC]
-          Clears the script cache.
-      KILL
-          Stops a script that has been running for long, unless it has written.
-      LOAD <script>
-          Caches a script without running it.
-      SHOW <sha1>
-          Returns the source of a cached script.
-      """;
-
   private final Scripts scripts;
 
   public ScriptCommands(Scripts scripts) {
@@ -65,8 +49,8 @@ public final class ScriptCommands {
   private CommandDefinition.Builder eval(
       String name, String since, String what, boolean isSha, boolean isReadOnly) {
     int flags = RUNS | (isReadOnly ? READONLY : MAY_REPLICATE);
-    return row(
-            name, -3, "scripting", since, flags, what + " numkeys [key [key ...]] [arg [arg ...]]")
+    return row(name, -3, "scripting", since, flags)
+        .syntax(what + " numkeys [key [key ...]] [arg [arg ...]]")
         .keys(KeySpec.keyNum(2, isReadOnly ? "RO ACCESS" : "RW ACCESS UPDATE"))
         .note(isSha ? "" : isReadOnly ? READ_KEYS : WRITTEN_KEYS)
         .flagsBy(arguments -> scripts.flags(arguments, isSha, flags))
@@ -75,9 +59,7 @@ public final class ScriptCommands {
 
   private CommandDefinition script() {
     CommandDefinition command =
-        row("SCRIPT", -2, "scripting", "2.6.0", 0, "")
-            .summary("Manages the script cache.")
-            .container();
+        row("SCRIPT", -2, "scripting", "2.6.0", 0).summary("Manages the script cache.").container();
     command
         .sub("DEBUG", 3, "3.2.0", NOSCRIPT, "<YES | SYNC | NO>")
         .complexity("O(1)")
@@ -103,9 +85,9 @@ public final class ScriptCommands {
         .complexity("O(N), N = scripts")
         .summary("Clears the script cache.")
         .run(this::flush);
-    command.help("5.0.0").run(Help.of("SCRIPT", HELP));
+    command.help("5.0.0").run(Help::subcommands);
     command
-        .sub("KILL", 2, "2.6.0", NOSCRIPT | ALLOW_BUSY, "")
+        .sub("KILL", 2, "2.6.0", NOSCRIPT | ALLOW_BUSY)
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running script.")

@@ -23,38 +23,20 @@ import org.jspecify.annotations.Nullable;
 
 /** COMMAND: documentation and metadata of commands, all taken from their rows. */
 public final class CommandCommands {
-  private static final String HELP =
-      """
-      (no subcommand)
-          Describes all commands.
-      COUNT
-          Counts the commands.
-      LIST
-          Lists the command names.
-      INFO [<command-name> ...]
-          Describes the given commands, or all, in machine-readable form.
-      DOCS [<command-name> ...]
-          Returns the documentation of the given commands, or of all.
-      GETKEYS <full-command>
-          Finds the keys among the arguments of a command.
-      GETKEYSANDFLAGS <full-command>
-          Finds the keys among the arguments of a command, and how it accesses them.
-      """;
-
   public static final List<CommandDefinition> TABLE = List.of(command());
 
   private CommandCommands() {}
 
   private static CommandDefinition command() {
     CommandDefinition container =
-        row("COMMAND", -1, "server", "2.8.13", LOADING | STALE, "")
+        row("COMMAND", -1, "server", "2.8.13", LOADING | STALE)
             .acl("connection")
             .tips("nondeterministic_output_order")
             .complexity("O(N), N = commands")
             .summary("Describes all commands in machine-readable form.")
             .run(CommandCommands::all);
     container
-        .sub("COUNT", 2, "2.8.13", LOADING | STALE, "")
+        .sub("COUNT", 2, "2.8.13", LOADING | STALE)
         .acl("connection")
         .complexity("O(1)")
         .summary("Counts the commands.")
@@ -78,7 +60,7 @@ public final class CommandCommands {
         .complexity("O(N), N = arguments")
         .summary("Finds the keys among the arguments of a command and how it accesses them.")
         .run(CommandCommands::getKeysAndFlags);
-    container.help("5.0.0").acl("connection").run(Help.of("COMMAND", HELP));
+    container.help("5.0.0").acl("connection").run(Help::subcommands);
     container
         .sub("INFO", -2, "2.8.13", LOADING | STALE, "[command-name [command-name ...]]")
         .acl("connection")
@@ -88,12 +70,8 @@ public final class CommandCommands {
         .history("7.0.0", "without arguments it describes all commands")
         .run(CommandCommands::info);
     container
-        .sub(
-            "LIST",
-            -2,
-            "7.0.0",
-            LOADING | STALE,
-            "[FILTERBY filterby=<MODULE module-name | ACLCAT category | PATTERN pattern>]")
+        .sub("LIST", -2, "7.0.0", LOADING | STALE)
+        .syntax("[FILTERBY filterby=<MODULE module-name | ACLCAT category | PATTERN pattern>]")
         .acl("connection")
         .tips("nondeterministic_output_order")
         .complexity("O(N), N = commands")
@@ -119,8 +97,7 @@ public final class CommandCommands {
       wanted.addAll(table(request).commands());
     }
     for (int i = 2; i < request.argc(); i++) {
-      CommandSpec command = table(request).find(request.text(i));
-      if (command != null) {
+      if (table(request).find(request.text(i)) instanceof CommandSpec command) {
         wanted.add(command);
       }
     }

@@ -28,20 +28,6 @@ import org.jspecify.annotations.Nullable;
 
 /** CONFIG: the configuration at runtime. */
 public final class ConfigCommands {
-  private static final String HELP =
-      """
-      GET <pattern>
-          Returns the parameters that match a glob pattern.
-      SET <directive> <value>
-          Changes a parameter.
-      SOURCES <pattern>
-          Tells where the values of the parameters that match a glob pattern come from.
-      RESETSTAT
-          Resets the statistics of INFO.
-      REWRITE
-          Writes the current configuration to the configuration file.
-      """;
-
   private final Runnable resetStatistics;
   private final Consumer<Session> closeDenied;
   private final Supplier<@Nullable Cluster> currentCluster;
@@ -68,47 +54,37 @@ public final class ConfigCommands {
 
   private CommandDefinition config() {
     CommandDefinition container =
-        row("CONFIG", -2, "server", "2.0.0", 0, "")
-            .summary("Manages the configuration.")
-            .container();
+        row("CONFIG", -2, "server", "2.0.0", 0).summary("Manages the configuration.").container();
     container
         .sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
         .complexity("O(N), N = parameters")
         .summary("Returns the parameters that match the given patterns.")
         .history("7.0.0", "takes several patterns")
         .run(ConfigCommands::get);
-    container.help("5.0.0").run(Help.of("CONFIG", HELP));
+    container.help("5.0.0").run(Help::subcommands);
     container
-        .sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Resets the statistics of INFO.")
         .run(this::resetStat);
     container
-        .sub("REWRITE", 2, "2.8.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .sub("REWRITE", 2, "2.8.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Writes the current configuration to the configuration file.")
         .run((request, out) -> reply(request.settings().rewrite(), out));
     container
-        .sub(
-            "SET",
-            -4,
-            "2.0.0",
-            ADMIN | NOSCRIPT | LOADING | STALE,
-            "parameter value [parameter value ...]")
+        .sub("SET", -4, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax("parameter value [parameter value ...]")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = parameters")
         .summary("Changes parameters at runtime, either all or none of them.")
         .history("7.0.0", "takes several parameters")
         .run(this::set);
     container
-        .sub(
-            "SOURCES",
-            -3,
-            "8.0.0",
-            ADMIN | NOSCRIPT | LOADING | STALE,
-            "parameter=<parameter> [...]")
+        .sub("SOURCES", -3, "8.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
+        .syntax("parameter=<parameter> [...]")
         .complexity("O(N), N = parameters")
         .summary("Tells where the values of the parameters that match the patterns come from.")
         .run(ConfigCommands::sources);
@@ -170,7 +146,7 @@ public final class ConfigCommands {
     Cluster cluster = currentCluster.get();
     boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
     Supplier<@Nullable String> change =
-        () -> request.settings().set(pairs, request.session().isLocal(), false);
+        () -> request.settings().set(pairs, request.session().addresses().isLoopback(), false);
     if (restripes && request.isNested()) {
       throw new CommandError("ERR shards cannot be changed inside a transaction");
     }
@@ -189,7 +165,7 @@ public final class ConfigCommands {
         && !wasAnnouncing
         && cluster.isAnnouncing()
         && request.mayBlock()) {
-      request.await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
+      request.suspension().await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
     } else {
       reply(error, out);
     }

@@ -69,7 +69,7 @@ public final class DebugCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED, "")
+        row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED)
             .summary("Provides tools for testing the server.")
             .syscmd()
             .run(this::debug));
@@ -263,8 +263,10 @@ public final class DebugCommands {
             long cursor = 0;
             do {
               cursor =
-                  partition.scan(
-                      shard.firstSlot() + s, cursor, entry, key -> digest.key(partition, key));
+                  partition
+                      .scanner()
+                      .scan(
+                          shard.firstSlot() + s, cursor, entry, key -> digest.key(partition, key));
             } while (cursor != 0);
           }
         } finally {
@@ -450,11 +452,11 @@ public final class DebugCommands {
   private void replyBuffer(Request request, RespWriter out) {
     if (request.is(2, "peak-reset-time")) {
       if (request.is(3, "never")) {
-        context.sessions().setReplyPeakResetMs(-1);
+        context.sessions().setReplyPeakResetMillis(-1);
       } else if (request.is(3, "reset")) {
-        context.sessions().setReplyPeakResetMs(Sessions.REPLY_PEAK_RESET_MS);
+        context.sessions().setReplyPeakResetMillis(Sessions.REPLY_PEAK_RESET_MILLIS);
       } else if (request.isLong(3)) {
-        context.sessions().setReplyPeakResetMs(request.longAt(3));
+        context.sessions().setReplyPeakResetMillis(request.longAt(3));
       } else {
         throw new CommandError(Errors.NOT_INTEGER);
       }

@@ -26,17 +26,12 @@ public final class PersistenceCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("BGREWRITEAOF", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING, "")
+        row("BGREWRITEAOF", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING)
             .complexity("O(1)")
             .summary("Rewrites the append log in the background to make it as short as possible.")
             .run(this::rewriteInBackground),
-        row(
-                "BGSAVE",
-                -1,
-                "server",
-                "1.0.0",
-                ADMIN | NOSCRIPT | NO_ASYNC_LOADING,
-                "schedule=[SCHEDULE^3.2.2 | CANCEL^8.1.0]")
+        row("BGSAVE", -1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING)
+            .syntax("schedule=[SCHEDULE^3.2.2 | CANCEL^8.1.0]")
             .complexity("O(1)")
             .summary("Saves a snapshot of all databases in the background.")
             .history("3.2.2", "option SCHEDULE")
@@ -47,18 +42,17 @@ public final class PersistenceCommands {
                 1,
                 "server",
                 "0.1.0",
-                ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI | STALE,
-                "")
+                ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI | STALE)
             .complexity("O(N), N = keys of all databases, and events on the disk")
             .summary("Replies when deleted data is in none of the server's files.")
             .run((request, out) -> Offload.replyOk(request, out, purge::run)),
-        row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST, "")
+        row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST)
             .acl("admin", "dangerous")
             .tips("nondeterministic_output")
             .complexity("O(1)")
             .summary("Returns the Unix time of the last successful save.")
             .run((request, out) -> out.integer(persistence.rdbSaver().stats().lastSaveSeconds())),
-        row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI, "")
+        row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI)
             .complexity("O(N), N = keys of all databases")
             .summary("Saves a snapshot of all databases and replies when it is on disk.")
             .run(this::save));

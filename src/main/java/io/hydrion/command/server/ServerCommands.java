@@ -9,6 +9,7 @@ import io.hydrion.command.ModuleList;
 import io.hydrion.command.key.GenericCommands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
+import io.hydrion.execution.Databases;
 import io.hydrion.execution.Request;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.protocol.CommandError;
@@ -23,12 +24,6 @@ import java.util.List;
 
 /** Commands about the server as a whole, such as DBSIZE, FLUSHALL and TIME. */
 public final class ServerCommands {
-  private static final String MODULE_HELP =
-      """
-      LIST
-          Lists the loaded modules.
-      """;
-
   private final RdbSaver rdbSaver;
 
   public ServerCommands(RdbSaver rdbSaver) {
@@ -38,7 +33,7 @@ public final class ServerCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST, "")
+        row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST)
             .acl("keyspace")
             .tips("request_policy:all_shards", "response_policy:agg_sum")
             .complexity("O(1)")
@@ -69,7 +64,7 @@ public final class ServerCommands {
             .complexity("O(N), N = clients that watch or wait for keys in them")
             .summary("Swaps two databases.")
             .run(ServerCommands::swap),
-        row("TIME", 1, "server", "2.6.0", LOADING | STALE | FAST, "")
+        row("TIME", 1, "server", "2.6.0", LOADING | STALE | FAST)
             .tips("nondeterministic_output")
             .complexity("O(1)")
             .summary("Returns the server's time.")
@@ -80,10 +75,10 @@ public final class ServerCommands {
 
   private static CommandDefinition module() {
     CommandDefinition command =
-        row("MODULE", -2, "server", "4.0.0", 0, "").summary("Lists loaded modules.").container();
-    command.help("5.0.0").run(Help.of("MODULE", MODULE_HELP));
+        row("MODULE", -2, "server", "4.0.0", 0).summary("Lists loaded modules.").container();
+    command.help("5.0.0").run(Help::subcommands);
     command
-        .sub("LIST", 2, "4.0.0", ADMIN | NOSCRIPT, "")
+        .sub("LIST", 2, "4.0.0", ADMIN | NOSCRIPT)
         .tips("nondeterministic_output_order")
         .complexity("O(1)")
         .summary("Lists the modules of Redis that are built in.")
@@ -104,7 +99,7 @@ public final class ServerCommands {
     int current = db.index();
     for (int i = 0; i < request.keyspace().databases(); i++) {
       db.select(i);
-      db.flush(isLazy(request));
+      Databases.flush(db, isLazy(request));
     }
     db.select(current);
     rdbSaver.saveNone();
@@ -116,7 +111,7 @@ public final class ServerCommands {
     if (!isFlushMode(request)) {
       throw new CommandError(Errors.SYNTAX);
     }
-    request.db().flush(isLazy(request));
+    Databases.flush(request.db(), isLazy(request));
     request.logAsSent();
     out.ok();
   }
@@ -156,7 +151,7 @@ public final class ServerCommands {
       GenericCommands.requireCompatible(request, (int) request.longAt(1), (int) request.longAt(2));
       requireFit(request, (int) request.longAt(1), (int) request.longAt(2));
       requireFit(request, (int) request.longAt(2), (int) request.longAt(1));
-      request.db().swap((int) request.longAt(1), (int) request.longAt(2));
+      Databases.swap(request.db(), (int) request.longAt(1), (int) request.longAt(2));
       out.ok();
     }
   }

@@ -6,9 +6,11 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
-import io.hydrion.execution.Pause;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.persistence.lifecycle.AofRewriter;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.replication.Replicas;
 import io.hydrion.script.Scripts;
@@ -39,20 +41,14 @@ public final class Shutdown {
   private volatile long aborts;
 
   public Shutdown(
-      Settings settings,
-      DatasetLoader loading,
-      RdbSaver rdbSaver,
-      AofRewriter aofRewriter,
-      Pause pause,
-      Replicas replicas,
-      Scripts scripts) {
+      ServerContext context, Persistence persistence, Replicas replicas, Scripts scripts) {
     this.scripts = scripts;
-    this.settings = settings;
-    this.pause = pause;
     this.replicas = replicas;
-    this.loading = loading;
-    this.rdbSaver = rdbSaver;
-    this.aofRewriter = aofRewriter;
+    settings = context.settings();
+    pause = context.pause();
+    loading = persistence.loading();
+    rdbSaver = persistence.rdbSaver();
+    aofRewriter = persistence.durability().aofRewriter();
   }
 
   /** Sets a task to run once the shutdown is certain, before its client is disconnected. */

@@ -33,8 +33,8 @@ public final class ShutdownCommands {
                 -1,
                 "server",
                 "1.0.0",
-                ADMIN | NOSCRIPT | LOADING | STALE | NO_MULTI | ALLOW_BUSY,
-                "[NOSAVE | SAVE] [NOW]^7.0.0 [FORCE]^7.0.0 [SAFE]^9.0.0 [ABORT]^7.0.0")
+                ADMIN | NOSCRIPT | LOADING | STALE | NO_MULTI | ALLOW_BUSY)
+            .syntax("[NOSAVE | SAVE] [NOW]^7.0.0 [FORCE]^7.0.0 [SAFE]^9.0.0 [ABORT]^7.0.0")
             .complexity("O(N) when it saves, N = keys of all databases, else O(1)")
             .summary("Saves the dataset as configured and stops the server.")
             .history("7.0.0", "modifiers NOW, FORCE and ABORT")

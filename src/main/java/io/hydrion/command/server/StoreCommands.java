@@ -19,6 +19,7 @@ import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Databases;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
@@ -82,7 +83,7 @@ public final class StoreCommands {
             .complexity("O(N), N = keys of the store")
             .summary("Deletes a named store with all its keys.")
             .run(this::drop),
-        row("STORE.LIST", 1, "server", "1.0.0", STALE, "")
+        row("STORE.LIST", 1, "server", "1.0.0", STALE)
             .acl("keyspace")
             .complexity("O(N), N = stores")
             .summary("Lists the names and numbers of the stores.")
@@ -115,16 +116,18 @@ public final class StoreCommands {
         handler.handle(request, out);
       } else if (request.mayBlock()) {
         AtomicReference<CommandHandler> then = new AtomicReference<>(handler);
-        request.awaitToWrite(
-            () -> {
-              try {
-                Stores.Tier unused = stores.openTier();
-              } catch (TierException e) {
-                then.set((again, reply) -> reply.error(String.valueOf(e.getMessage())));
-              }
-            },
-            (again, reply) -> requireNonNull(then.get()).handle(again, reply),
-            () -> {});
+        request
+            .suspension()
+            .awaitToWrite(
+                () -> {
+                  try {
+                    Stores.Tier unused = stores.openTier();
+                  } catch (TierException e) {
+                    then.set((again, reply) -> reply.error(String.valueOf(e.getMessage())));
+                  }
+                },
+                (again, reply) -> requireNonNull(then.get()).handle(again, reply),
+                () -> {});
       } else {
         Stores.Tier unused = stores.openTier();
         handler.handle(request, out);
@@ -143,16 +146,18 @@ public final class StoreCommands {
       throw new CommandError("ERR the stores of a cluster cannot be changed in a transaction");
     }
     AtomicReference<Consumer<RespWriter>> reply = new AtomicReference<>();
-    request.await(
-        () -> {
-          try {
-            reply.set(checked(() -> change.apply(requireNonNull(cluster.get()).stores())));
-            requireNonNull(migrations.get()).spreadStores();
-          } catch (CommandError e) {
-            reply.set(out -> out.error(e.getMessage()));
-          }
-        },
-        (then, out) -> requireNonNull(reply.get()).accept(out));
+    request
+        .suspension()
+        .await(
+            () -> {
+              try {
+                reply.set(checked(() -> change.apply(requireNonNull(cluster.get()).stores())));
+                requireNonNull(migrations.get()).spreadStores();
+              } catch (CommandError e) {
+                reply.set(out -> out.error(e.getMessage()));
+              }
+            },
+            (then, out) -> requireNonNull(reply.get()).accept(out));
   }
 
   private static List<String> words(Request request, int from) {
@@ -233,7 +238,7 @@ public final class StoreCommands {
     if (number == 0) {
       throw new CommandError("ERR the default store cannot be dropped");
     }
-    request.db().dropStore(number);
+    Databases.dropStore(request.db(), number);
     request.countChanges(1);
     out.ok();
   }

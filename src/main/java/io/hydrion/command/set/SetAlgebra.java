@@ -72,13 +72,8 @@ public final class SetAlgebra {
               .complexity("O(N), N = members of all the sets")
               .summary("Returns the union of sets.")
               .run((request, out) -> reply(request, Operation.UNION, out)),
-          row(
-                  "SUNIONCARD",
-                  -3,
-                  "set",
-                  "8.10.0",
-                  READONLY,
-                  "numkeys key [key ...] [APPROX] [LIMIT limit]")
+          row("SUNIONCARD", -3, "set", "8.10.0", READONLY)
+              .syntax("numkeys key [key ...] [APPROX] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
               .complexity("O(N), N = members of all the sets")
               .summary("Counts the members of the union of sets, exactly or approximately.")
@@ -115,7 +110,7 @@ public final class SetAlgebra {
     if (sets.size() == 1) {
       SetCommands.replyAll(sets.getFirst(), out);
     } else if (isBuilt(operation, sets)) {
-      SetValue result = request.db().draft().set();
+      SetValue result = request.values().draft().set();
       build(operation, sets, result);
       SetCommands.replyAll(result, out);
     } else {
@@ -132,7 +127,7 @@ public final class SetAlgebra {
     if (sets == null) {
       return;
     }
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     SetValue result = draft.set();
     build(operation, sets, result);
     long size = result.size();
@@ -194,7 +189,7 @@ public final class SetAlgebra {
   /** The size of the result; counting may stop once it reaches the limit. */
   private static long count(Request request, Operation operation, List<SetValue> sets, long limit) {
     if (isBuilt(operation, sets)) {
-      SetValue result = request.db().draft().set();
+      SetValue result = request.values().draft().set();
       build(operation, sets, result);
       return result.size();
     }
@@ -235,7 +230,7 @@ public final class SetAlgebra {
    */
   private static @Nullable List<SetValue> operands(
       Request request, Operation operation, int first, int count) {
-    request.reserve((long) count * BYTES_A_SET);
+    request.memory().reserve((long) count * BYTES_A_SET);
     List<SetValue> sets = new ArrayList<>();
     boolean isFirstThere = false;
     Entry entry = new Entry();
@@ -243,7 +238,7 @@ public final class SetAlgebra {
       if (!request.db().read(request.key(i, entry))) {
         continue;
       }
-      SetValue set = request.db().newSet(entry);
+      SetValue set = request.values().newSet(entry);
       isFirstThere |= i == first;
       sets.add(set);
       entry = new Entry();

@@ -42,7 +42,7 @@ public final class SetCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the members of a set.")
-              .run((request, out) -> out.integer(request.db().set(request.readKey(1)).size())),
+              .run((request, out) -> out.integer(request.values().set(request.readKey(1)).size())),
           row("SISMEMBER", 3, "set", "1.0.0", READONLY | FAST, "key member")
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
@@ -112,11 +112,11 @@ public final class SetCommands {
 
   private SetCommands() {}
 
-  /** Members that have been added are kept and logged even if there is no room for the rest. */
+  /** Members that have been added are kept and logged even if there is no memory for the rest. */
   private static void add(Request request, RespWriter out) {
     Database db = request.db();
     Entry entry = request.writeKey(1);
-    SetValue set = db.set(entry);
+    SetValue set = db.values().set(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
     try {
@@ -132,7 +132,7 @@ public final class SetCommands {
   }
 
   private static void isMember(Request request, RespWriter out) {
-    SetValue set = request.db().set(request.readKey(1));
+    SetValue set = request.values().set(request.readKey(1));
     out.integer(contains(set, request, 2) ? 1 : 0);
   }
 
@@ -141,7 +141,7 @@ public final class SetCommands {
   }
 
   private static void members(Request request, RespWriter out) {
-    SetValue set = request.db().set(request.readKey(1));
+    SetValue set = request.values().set(request.readKey(1));
     replyAll(set, out);
   }
 
@@ -152,7 +152,7 @@ public final class SetCommands {
   }
 
   private static void areMembers(Request request, RespWriter out) {
-    SetValue set = request.db().set(request.readKey(1));
+    SetValue set = request.values().set(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       out.integer(contains(set, request, i) ? 1 : 0);
@@ -170,8 +170,8 @@ public final class SetCommands {
       out.integer(0);
       return;
     }
-    SetValue source = db.set(from);
-    SetValue destination = db.otherSet(to);
+    SetValue source = db.values().set(from);
+    SetValue destination = db.values().otherSet(to);
     boolean isThere = contains(source, request, 3);
     if (!isThere || (to.exists() && source.isSameAs(destination))) {
       out.integer(isThere ? 1 : 0);
@@ -179,7 +179,7 @@ public final class SetCommands {
     }
     boolean isNew = destination.add(request.buffer(3), request.offset(3), request.length(3));
     db.peek(from);
-    source = db.set(from);
+    source = db.values().set(from);
     if (source.remove(request.buffer(3), request.offset(3), request.length(3))) {
       db.changedElements(from, source, "srem");
     }
@@ -208,7 +208,7 @@ public final class SetCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.values().set(entry);
     if (isCounted) {
       popSome(request, entry, set, request.longAt(2), out);
     } else if (!isThere) {
@@ -293,7 +293,7 @@ public final class SetCommands {
       Request request, Entry entry, SetValue set, long count, RespWriter out) {
     long seed = request.random().nextLong();
     long size = set.size();
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     SetValue kept = draft.set();
     RandomSelection keeping = new RandomSelection(count, size, new SplittableRandom(seed));
     set.forEach(
@@ -321,7 +321,7 @@ public final class SetCommands {
       request.worker().effects().retract();
       throw e;
     }
-    request.db().changedElements(entry, request.db().set(entry), "spop", count);
+    request.db().changedElements(entry, request.values().set(entry), "spop", count);
   }
 
   private static void random(Request request, RespWriter out) {
@@ -337,7 +337,7 @@ public final class SetCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.values().set(entry);
     if (isCounted && (!isThere || request.longAt(2) == 0)) {
       out.array(0);
     } else if (!isThere) {
@@ -377,7 +377,7 @@ public final class SetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      request.reserve(wanted * DRAWN_BYTES);
+      request.memory().reserve(wanted * DRAWN_BYTES);
       out.array(wanted);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {
@@ -402,7 +402,7 @@ public final class SetCommands {
   /** Removed members are logged in any case. */
   private static void remove(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.values().set(entry);
     long removed = 0;
     try {
       for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
@@ -422,7 +422,7 @@ public final class SetCommands {
         out,
         ValueType.SET,
         entry -> {
-          SetValue set = request.db().newSet(entry);
+          SetValue set = request.values().newSet(entry);
           return (cursor, scan) -> set.scan(cursor, 1, scan::member);
         });
   }

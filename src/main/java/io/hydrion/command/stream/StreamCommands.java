@@ -22,12 +22,8 @@ import org.jspecify.annotations.Nullable;
 public final class StreamCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "XADD",
-                  -5,
-                  "stream",
-                  "5.0.0",
-                  WRITE | DENYOOM | FAST,
+          row("XADD", -5, "stream", "5.0.0", WRITE | DENYOOM | FAST)
+              .syntax(
                   "key [NOMKSTREAM]^6.2.0 references=[KEEPREF | DELREF | ACKED]^8.2.0"
                       + " idempotence=[IDMPAUTO pid | idmp=<IDMP pid iid>]^8.6.0"
                       + " trim=[strategy=<MAXLEN | MINID^6.2.0> operator=[equal== |"
@@ -52,37 +48,25 @@ public final class StreamCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the entries of a stream.")
-              .run((request, out) -> out.integer(request.db().stream(request.readKey(1)).size())),
-          row(
-                  "XRANGE",
-                  -4,
-                  "stream",
-                  "5.0.0",
-                  READONLY,
-                  "key start:string end:string [COUNT count]")
+              .run(
+                  (request, out) ->
+                      out.integer(request.values().stream(request.readKey(1)).size())),
+          row("XRANGE", -4, "stream", "5.0.0", READONLY)
+              .syntax("key start:string end:string [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs.")
               .history("6.2.0", "a bound may be left out of its range")
               .run(StreamCommands::range),
-          row(
-                  "XREVRANGE",
-                  -4,
-                  "stream",
-                  "5.0.0",
-                  READONLY,
-                  "key end:string start:string [COUNT count]")
+          row("XREVRANGE", -4, "stream", "5.0.0", READONLY)
+              .syntax("key end:string start:string [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs, newest first.")
               .history("6.2.0", "a bound may be left out of its range")
               .run((request, out) -> range(request, out, 3, 2, true)),
-          row(
-                  "XSETID",
-                  -3,
-                  "stream",
-                  "5.0.0",
-                  WRITE | DENYOOM | FAST,
+          row("XSETID", -3, "stream", "5.0.0", WRITE | DENYOOM | FAST)
+              .syntax(
                   "key last-id [ENTRIESADDED entries-added]^7.0.0 [MAXDELETEDID"
                       + " max-deleted-id]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
@@ -90,12 +74,8 @@ public final class StreamCommands {
               .summary("Sets the last ID of a stream; meant for replicas and append logs.")
               .history("7.0.0", "options ENTRIESADDED and MAXDELETEDID")
               .run(StreamCommands::setId),
-          row(
-                  "XTRIM",
-                  -4,
-                  "stream",
-                  "5.0.0",
-                  WRITE,
+          row("XTRIM", -4, "stream", "5.0.0", WRITE)
+              .syntax(
                   "key trim=<strategy=<MAXLEN | MINID^6.2.0> operator=[equal== | approximately=~]"
                       + " threshold [LIMIT count]^6.2.0> references=[KEEPREF | DELREF |"
                       + " ACKED]^8.2.0")
@@ -126,7 +106,7 @@ public final class StreamCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     if (!isThere && options.onlyIfThere) {
       out.nil();
       return;
@@ -206,7 +186,7 @@ public final class StreamCommands {
       out.integer(0);
       return;
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     StreamId.checkIds(request, 2, request.argc());
     StreamId id = new StreamId();
     int deleted = 0;
@@ -242,7 +222,7 @@ public final class StreamCommands {
       out.array(0);
       return;
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     if (count == 0) {
       out.nilArray();
     } else {
@@ -276,9 +256,8 @@ public final class StreamCommands {
     if (!request.db().write(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    StreamValue stream = request.db().stream(entry);
-    String error = setIdError(stream, id, added);
-    if (error != null) {
+    StreamValue stream = request.values().stream(entry);
+    if (setIdError(stream, id, added) instanceof String error) {
       throw new CommandError(error);
     }
     stream.setLastId(id.ms, id.seq);
@@ -319,7 +298,7 @@ public final class StreamCommands {
       out.integer(0);
       return;
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     long deleted = options.trim(stream);
     if (deleted > 0) {
       stream.rehome();

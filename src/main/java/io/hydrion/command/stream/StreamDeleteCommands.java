@@ -18,12 +18,8 @@ import org.jspecify.annotations.Nullable;
 public final class StreamDeleteCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "XACKDEL",
-                  -6,
-                  "stream",
-                  "8.2.0",
-                  WRITE | FAST,
+          row("XACKDEL", -6, "stream", "8.2.0", WRITE | FAST)
+              .syntax(
                   "key group condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id"
                       + " ...]>")
               .keys(1, 1, 1, "RW DELETE")
@@ -31,12 +27,8 @@ public final class StreamDeleteCommands {
               .summary("Acknowledges entries and deletes them from the stream.")
               .event("xdel")
               .run(StreamDeleteCommands::acknowledgeAndDelete),
-          row(
-                  "XDELEX",
-                  -5,
-                  "stream",
-                  "8.2.0",
-                  WRITE | FAST,
+          row("XDELEX", -5, "stream", "8.2.0", WRITE | FAST)
+              .syntax(
                   "key condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id ...]>")
               .keys(1, 1, 1, "RW DELETE")
               .complexity("O(N), N = IDs")
@@ -101,7 +93,7 @@ public final class StreamDeleteCommands {
     DeleteOptions options = new DeleteOptions();
     options.parse(request, 3);
     Entry entry = request.readKey(1);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     out.array(options.count());
     StreamId id = new StreamId();
     boolean isChanged = false;
@@ -140,7 +132,7 @@ public final class StreamDeleteCommands {
     DeleteOptions options = new DeleteOptions();
     options.parse(request, 2);
     Entry entry = request.writeKey(1);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     out.array(options.count());
     StreamId id = new StreamId();
     boolean isChanged = false;

@@ -21,38 +21,16 @@ public final class StreamGroupCommands {
       "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to"
           + " use the MKSTREAM option to create an empty stream automatically.";
 
-  private static final String HELP =
-      """
-      CREATE <key> <groupname> <id|$> [option]
-          Creates a group that reads the entries after an ID. Options are:
-          * MKSTREAM
-            Creates an empty stream if the key does not exist.
-          * ENTRIESREAD entries_read
-            Sets how many entries the group has read.
-      CREATECONSUMER <key> <groupname> <consumer>
-          Creates a consumer in a group.
-      DELCONSUMER <key> <groupname> <consumer>
-          Deletes a consumer and its pending entries.
-      DESTROY <key> <groupname>
-          Deletes a group.
-      SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]
-          Sets the last delivered ID of a group.
-      """;
-
   private StreamGroupCommands() {}
 
   private static CommandDefinition group() {
     CommandDefinition command =
-        row("XGROUP", -2, "stream", "5.0.0", 0, "")
+        row("XGROUP", -2, "stream", "5.0.0", 0)
             .summary("Manages the consumer groups of a stream.")
             .container();
     command
-        .sub(
-            "CREATE",
-            -5,
-            "5.0.0",
-            WRITE | DENYOOM,
-            "key group id=<id | new_id=$> [MKSTREAM] [ENTRIESREAD entries-read]")
+        .sub("CREATE", -5, "5.0.0", WRITE | DENYOOM)
+        .syntax("key group id=<id | new_id=$> [MKSTREAM] [ENTRIESREAD entries-read]")
         .keys(2, 2, 1, "RW INSERT")
         .complexity("O(1)")
         .summary("Creates a consumer group.")
@@ -80,7 +58,7 @@ public final class StreamGroupCommands {
         .summary("Deletes a consumer group.")
         .event("xgroup-destroy")
         .run(StreamGroupCommands::destroy);
-    command.help("5.0.0").run(StreamGroupCommands::help);
+    command.help("5.0.0").run(Help::subcommands);
     command
         .sub("SETID", -5, "5.0.0", WRITE, "key group id=<id | new_id=$> [ENTRIESREAD entries-read]")
         .keys(2, 2, 1, "RW UPDATE")
@@ -124,7 +102,7 @@ public final class StreamGroupCommands {
   /** The stream of a subcommand. */
   private static StreamValue stream(Request request, Entry entry, boolean mayBeAbsent) {
     boolean isThere = request.db().write(entry);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     if (!isThere && !mayBeAbsent) {
       throw new CommandError(NO_KEY);
     }
@@ -215,10 +193,6 @@ public final class StreamGroupCommands {
       request.db().ready(entry);
     }
     out.integer(isThere ? 1 : 0);
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(out, "XGROUP", HELP);
   }
 
   private static void setId(Request request, RespWriter out) {

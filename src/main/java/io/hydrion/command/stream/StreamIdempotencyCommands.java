@@ -29,12 +29,8 @@ import org.jspecify.annotations.Nullable;
 public final class StreamIdempotencyCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "XCFGSET",
-                  -2,
-                  "stream",
-                  "8.6.0",
-                  WRITE | FAST,
+          row("XCFGSET", -2, "stream", "8.6.0", WRITE | FAST)
+              .syntax(
                   "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(N) when something changes, N = marks kept")
@@ -130,7 +126,7 @@ public final class StreamIdempotencyCommands {
     if (!request.db().write(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     return stream;
   }
 

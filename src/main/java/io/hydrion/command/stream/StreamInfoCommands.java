@@ -23,21 +23,11 @@ public final class StreamInfoCommands {
   /** How many entries each list of FULL shows by default. */
   private static final long COUNT_DEFAULT = 10;
 
-  private static final String HELP =
-      """
-      CONSUMERS <key> <groupname>
-          Lists the consumers of a group.
-      GROUPS <key>
-          Lists the groups of a stream.
-      STREAM <key> [FULL [COUNT <count>]
-          Describes a stream.
-      """;
-
   private StreamInfoCommands() {}
 
   private static CommandDefinition info() {
     CommandDefinition command =
-        row("XINFO", -2, "stream", "5.0.0", 0, "")
+        row("XINFO", -2, "stream", "5.0.0", 0)
             .summary("Describes streams, consumer groups and consumers.")
             .container();
     command
@@ -54,7 +44,7 @@ public final class StreamInfoCommands {
         .summary("Lists the consumer groups of a stream.")
         .history("7.0.0", "fields entries-read and lag")
         .run(StreamInfoCommands::groups);
-    command.help("5.0.0").run(StreamInfoCommands::help);
+    command.help("5.0.0").run(Help::subcommands);
     command
         .sub("STREAM", -3, "5.0.0", READONLY, "key full=[FULL [COUNT count]]")
         .keys(2, 2, 1, "RO ACCESS")
@@ -75,7 +65,7 @@ public final class StreamInfoCommands {
     if (!request.db().read(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     return stream;
   }
 
@@ -132,10 +122,6 @@ public final class StreamInfoCommands {
       replyCount(out, "entries-read", group.entriesRead());
       replyCount(out, "lag", stream.lag(group));
     }
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(out, "XINFO", HELP);
   }
 
   private static void stream(Request request, RespWriter out) {

@@ -27,25 +27,16 @@ public final class StreamPendingCommands {
               .complexity("O(N), N = IDs")
               .summary("Acknowledges entries that a consumer has processed.")
               .run(StreamPendingCommands::acknowledge),
-          row(
-                  "XAUTOCLAIM",
-                  -6,
-                  "stream",
-                  "6.2.0",
-                  WRITE | FAST,
-                  "key group consumer min-idle-time start:string [COUNT count] [JUSTID]")
+          row("XAUTOCLAIM", -6, "stream", "6.2.0", WRITE | FAST)
+              .syntax("key group consumer min-idle-time start:string [COUNT count] [JUSTID]")
               .keys(1, 1, 1, "RW DELETE")
               .tips("nondeterministic_output")
               .complexity("O(1) with a small COUNT")
               .summary("Transfers entries that have been pending for long to a consumer.")
               .history("7.0.0", "the reply ends with the IDs of removed entries")
               .run(StreamPendingCommands::autoClaim),
-          row(
-                  "XCLAIM",
-                  -6,
-                  "stream",
-                  "5.0.0",
-                  WRITE | FAST,
+          row("XCLAIM", -6, "stream", "5.0.0", WRITE | FAST)
+              .syntax(
                   "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME"
                       + " unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID"
                       + " lastid]")
@@ -54,12 +45,8 @@ public final class StreamPendingCommands {
               .complexity("O(log N), N = pending entries of the group")
               .summary("Transfers pending entries to another consumer.")
               .run(StreamPendingCommands::claim),
-          row(
-                  "XPENDING",
-                  -3,
-                  "stream",
-                  "5.0.0",
-                  READONLY,
+          row("XPENDING", -3, "stream", "5.0.0", READONLY)
+              .syntax(
                   "key group filters=[[IDLE min-idle-time:integer]^6.2.0 start:string end:string"
                       + " count [consumer]]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -85,7 +72,7 @@ public final class StreamPendingCommands {
 
   private static void acknowledge(Request request, RespWriter out) {
     Entry entry = request.readKey(1);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       out.integer(0);
@@ -110,7 +97,7 @@ public final class StreamPendingCommands {
   // ---- claiming
 
   private static void autoClaim(Request request, RespWriter out) {
-    request.checkDataLimit();
+    request.memory().checkDataLimit();
     Entry entry = request.readKey(1);
     if (!request.isLong(4)) {
       throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
@@ -131,7 +118,7 @@ public final class StreamPendingCommands {
         throw new CommandError(Errors.SYNTAX);
       }
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");
@@ -192,9 +179,9 @@ public final class StreamPendingCommands {
   }
 
   private static void claim(Request request, RespWriter out) {
-    request.checkDataLimit();
+    request.memory().checkDataLimit();
     Entry entry = request.readKey(1);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");
@@ -260,7 +247,7 @@ public final class StreamPendingCommands {
       start.parseStart(request, range);
       end.parseEnd(request, range + 1);
     }
-    StreamValue stream = request.db().stream(request.readKey(1));
+    StreamValue stream = request.values().stream(request.readKey(1));
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");

@@ -29,12 +29,8 @@ import org.jspecify.annotations.Nullable;
 public final class StreamReadCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "XREAD",
-                  -4,
-                  "stream",
-                  "5.0.0",
-                  READONLY | BLOCKING,
+          row("XREAD", -4, "stream", "5.0.0", READONLY | BLOCKING)
+              .syntax(
                   "[COUNT count] [MAXCOUNT maxcount:integer]^8.10.0 [MAXSIZE"
                       + " maxsize:integer]^8.10.0 [BLOCK milliseconds] streams=<STREAMS key [key"
                       + " ...] id [id ...]>")
@@ -44,12 +40,8 @@ public final class StreamReadCommands {
                   "Returns the entries of streams after the given IDs, and can wait for new ones.")
               .history("8.10.0", "options MAXCOUNT and MAXSIZE")
               .run((request, out) -> new StreamReadCommands(request, out, false).run()),
-          row(
-                  "XREADGROUP",
-                  -7,
-                  "stream",
-                  "5.0.0",
-                  WRITE | BLOCKING,
+          row("XREADGROUP", -7, "stream", "5.0.0", WRITE | BLOCKING)
+              .syntax(
                   "<GROUP group consumer> [COUNT count] [MAXCOUNT maxcount:integer]^8.10.0 [MAXSIZE"
                       + " maxsize:integer]^8.10.0 [BLOCK milliseconds] [CLAIM"
                       + " min-idle-time:integer]^8.4.0 [NOACK] streams=<STREAMS key [key ...] id"
@@ -111,7 +103,7 @@ public final class StreamReadCommands {
   }
 
   private static void readGroup(Request request, RespWriter out) {
-    request.checkDataLimit();
+    request.memory().checkDataLimit();
     request.logOnlyNamed(); // only the named effects
     new StreamReadCommands(request, out, true).run();
   }
@@ -129,7 +121,9 @@ public final class StreamReadCommands {
     if (served > 0) {
       reply();
     } else if (timeout >= 0 && request.mayBlock()) {
-      request.block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
+      request
+          .suspension()
+          .block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
       planClaims();
     } else {
       out.nilArray();
@@ -225,7 +219,7 @@ public final class StreamReadCommands {
     if (isThere && entry.type() != ValueType.STREAM && request.isRetry() && !isGroup) {
       return; // it waits for a stream
     }
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     if (isGroup && (!isThere || groupOf(stream) == null)) {
       throw StreamReplies.noGroup(request, keyAt(i), group, " in XREADGROUP with GROUP option");
     }
@@ -261,8 +255,7 @@ public final class StreamReadCommands {
     }
     Entry entry = request.key(i - streams);
     request.db().peek(entry);
-    StreamValue stream = request.db().stream(entry);
-
+    StreamValue stream = request.values().stream(entry);
     return Bytes.of(
         Long.toUnsignedString(stream.lastMs()) + "-" + Long.toUnsignedString(stream.lastSeq()));
   }
@@ -278,7 +271,7 @@ public final class StreamReadCommands {
       if (!isNew(i) || !request.db().peek(entry) || entry.type() != ValueType.STREAM) {
         continue;
       }
-      StreamValue stream = request.db().stream(entry);
+      StreamValue stream = request.values().stream(entry);
       readId(i, stream, groupOf(stream));
       id.increment();
       boolean more = hasEntries(stream);
@@ -298,7 +291,7 @@ public final class StreamReadCommands {
     }
     Entry entry = request.key(keyAt(i));
     if (request.db().read(entry) && entry.type() == ValueType.STREAM) {
-      prepare(i, entry, request.db().stream(entry), count == 0 ? Long.MAX_VALUE : count);
+      prepare(i, entry, request.values().stream(entry), count == 0 ? Long.MAX_VALUE : count);
     }
   }
 
@@ -443,7 +436,7 @@ public final class StreamReadCommands {
   private void planClaims() {
     for (int i = 0; minIdle >= 0 && i < streams; i++) {
       Entry entry = request.key(keyAt(i));
-      StreamValue stream = request.db().peek(entry) ? request.db().stream(entry) : null;
+      StreamValue stream = request.db().peek(entry) ? request.values().stream(entry) : null;
       ConsumerGroup from = stream == null ? null : groupOf(stream);
       if (stream == null || from == null || !isNew(i)) {
         continue;
@@ -458,7 +451,7 @@ public final class StreamReadCommands {
         }
       }
       long at = since + minIdle;
-      request.tryAgainAt(keyAt(i), at < 0 ? Long.MAX_VALUE : at);
+      request.suspension().tryAgainAt(keyAt(i), at < 0 ? Long.MAX_VALUE : at);
     }
   }
 
@@ -582,7 +575,7 @@ public final class StreamReadCommands {
       if (kinds[i] != NOTHING) {
         Entry entry = request.key(keyAt(i));
         request.db().peek(entry);
-        reply(i, request.db().stream(entry));
+        reply(i, request.values().stream(entry));
       }
     }
   }

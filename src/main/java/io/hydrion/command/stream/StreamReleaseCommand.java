@@ -19,12 +19,8 @@ import org.jspecify.annotations.Nullable;
 public final class StreamReleaseCommand {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "XNACK",
-                  -7,
-                  "stream",
-                  "8.8.0",
-                  WRITE | FAST,
+          row("XNACK", -7, "stream", "8.8.0", WRITE | FAST)
+              .syntax(
                   "key group mode=<SILENT | FAIL | FATAL> ids=<IDS numids:integer id [id ...]>"
                       + " [RETRYCOUNT count] [FORCE]")
               .keys(1, 1, 1, "RW UPDATE")
@@ -58,13 +54,12 @@ public final class StreamReleaseCommand {
 
   private void run(RespWriter out) {
     Entry entry = request.writeKey(1);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.values().stream(entry);
     ConsumerGroup group = stream.group(request.buffer(2), request.offset(2), request.length(2));
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");
     }
-    String error = parse();
-    if (error != null) {
+    if (parse() instanceof String error) {
       throw new CommandError(error);
     }
     StreamId.checkIds(request, first, end);

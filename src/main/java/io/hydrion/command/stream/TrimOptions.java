@@ -72,7 +72,6 @@ final class TrimOptions {
       }
       int markEnd = mark(request, i);
       if (markEnd != i) {
-
         i = markEnd;
         continue;
       }
@@ -302,8 +301,9 @@ final class TrimOptions {
 
   /** Trims a stream; returns how many entries were deleted. */
   long trim(StreamValue stream) {
-    EntryReferences policy = references;
-    if (policy != null && isSelective() && strategy != Strategy.NONE) {
+    if (references instanceof EntryReferences policy
+        && isSelective()
+        && strategy != Strategy.NONE) {
       return stream.trimAllowed(
           strategy == Strategy.ID,
           length,

@@ -31,25 +31,16 @@ import org.jspecify.annotations.Nullable;
 public final class BitmapCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "BITCOUNT",
-                  -2,
-                  "bitmap",
-                  "2.6.0",
-                  READONLY,
-                  "key index=[start [end [BYTE | BIT]^7.0.0]]")
+          row("BITCOUNT", -2, "bitmap", "2.6.0", READONLY)
+              .syntax("key index=[start [end [BYTE | BIT]^7.0.0]]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = bytes looked at")
               .summary("Counts the bits that are set in a string.")
               .history("7.0.0", "ranges in bytes or bits")
               .history("8.0.0", "ranges without an end, as in Valkey")
               .run(BitmapCommands::bitcount),
-          row(
-                  "BITFIELD",
-                  -2,
-                  "bitmap",
-                  "3.2.0",
-                  WRITE | DENYOOM,
+          row("BITFIELD", -2, "bitmap", "3.2.0", WRITE | DENYOOM)
+              .syntax(
                   "key operation=[GET encoding offset | write=<[OVERFLOW <WRAP | SAT | FAIL>]"
                       + " write_operation=<SET encoding offset value:integer | INCRBY encoding"
                       + " offset increment>>] [...]")
@@ -60,23 +51,14 @@ public final class BitmapCommands {
               .summary("Reads and changes integers of any bit width in a string.")
               .event("setbit")
               .run(BitmapCommands::bitfield),
-          row(
-                  "BITFIELD_RO",
-                  -2,
-                  "bitmap",
-                  "6.0.0",
-                  READONLY | FAST,
-                  "key [GET encoding offset [GET encoding offset ...]]")
+          row("BITFIELD_RO", -2, "bitmap", "6.0.0", READONLY | FAST)
+              .syntax("key [GET encoding offset [GET encoding offset ...]]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1) an operation")
               .summary("Reads integers of any bit width in a string.")
               .run(BitmapCommands::bitfieldRo),
-          row(
-                  "BITOP",
-                  -4,
-                  "bitmap",
-                  "2.6.0",
-                  WRITE | DENYOOM,
+          row("BITOP", -4, "bitmap", "2.6.0", WRITE | DENYOOM)
+              .syntax(
                   "operation=<AND | OR | XOR | NOT | DIFF^8.2.0 | DIFF1^8.2.0 | ANDOR^8.2.0 |"
                       + " ONE^8.2.0> destkey key [key ...]")
               .keys(2, 2, 1, "OW UPDATE")
@@ -86,13 +68,8 @@ public final class BitmapCommands {
               .history("8.2.0", "operations DIFF, DIFF1, ANDOR and ONE")
               .event("set")
               .run(BitmapCommands::bitop),
-          row(
-                  "BITPOS",
-                  -3,
-                  "bitmap",
-                  "2.8.7",
-                  READONLY,
-                  "key bit index=[start end_index=[end [BYTE | BIT]^7.0.0]]")
+          row("BITPOS", -3, "bitmap", "2.8.7", READONLY)
+              .syntax("key bit index=[start end_index=[end [BYTE | BIT]^7.0.0]]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = bytes looked at")
               .summary("Finds the first bit that is 0 or 1.")
@@ -444,7 +421,7 @@ public final class BitmapCommands {
   }
 
   private static byte[] combine(Request request, Combination combination, int length) {
-    byte[] result = request.allocate(length);
+    byte[] result = request.memory().allocate(length);
     switch (combination) {
       case AND -> combine(request, Bits.Operator.AND, result, 3);
       case OR -> combine(request, Bits.Operator.OR, result, 3);
@@ -463,7 +440,7 @@ public final class BitmapCommands {
         add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND, result, a, at, n));
       }
       case ONE -> {
-        byte[] again = request.allocate(length);
+        byte[] again = request.memory().allocate(length);
         for (int i = 3; i < request.argc(); i++) {
           add(request, i, (a, at, n) -> Bits.countOnce(result, again, a, at, n));
         }

@@ -26,12 +26,8 @@ import org.jspecify.annotations.Nullable;
 public final class BoundedIncrement {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "INCREX",
-                  -2,
-                  "string",
-                  "8.8.0",
-                  WRITE | DENYOOM | FAST,
+          row("INCREX", -2, "string", "8.8.0", WRITE | DENYOOM | FAST)
+              .syntax(
                   "key increment=[BYFLOAT float:double | BYINT integer:integer] [LBOUND lowerbound]"
                       + " [UBOUND upperbound] [SATURATE] expiration=[EX seconds | PX milliseconds |"
                       + " EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]")
@@ -62,8 +58,7 @@ public final class BoundedIncrement {
   }
 
   private void run() {
-    String error = parse();
-    if (error != null) {
+    if (parse() instanceof String error) {
       throw new CommandError(error);
     }
     long deadline = Partition.NEVER;

@@ -30,13 +30,8 @@ public final class CacheCommands {
               .complexity("O(1)")
               .summary("Returns a string, its content type and its time to live in milliseconds.")
               .run(CacheCommands::get),
-          row(
-                  "CACHE.SET",
-                  -4,
-                  "string",
-                  "0.1.0",
-                  WRITE | DENYOOM,
-                  "key value content-type [PX milliseconds]")
+          row("CACHE.SET", -4, "string", "0.1.0", WRITE | DENYOOM)
+              .syntax("key value content-type [PX milliseconds]")
               .keys(1, 1, 1, "OW UPDATE")
               .complexity("O(1)")
               .summary("Sets a key to a string with a content type.")

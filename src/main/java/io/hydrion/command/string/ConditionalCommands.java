@@ -23,12 +23,8 @@ import org.jspecify.annotations.Nullable;
 public final class ConditionalCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "DELEX",
-                  -2,
-                  "string",
-                  "8.4.0",
-                  WRITE | FAST,
+          row("DELEX", -2, "string", "8.4.0", WRITE | FAST)
+              .syntax(
                   "key condition=[IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE"
                       + " ifdne-digest]")
               .keys(1, 1, 1, "RW DELETE")
@@ -47,12 +43,8 @@ public final class ConditionalCommands {
               .complexity("O(N), N = bytes of the string")
               .summary("Returns the XXH3 hash of a string.")
               .run(ConditionalCommands::digest),
-          row(
-                  "MSETEX",
-                  -4,
-                  "string",
-                  "8.4.0",
-                  WRITE | DENYOOM,
+          row("MSETEX", -4, "string", "8.4.0", WRITE | DENYOOM)
+              .syntax(
                   "numkeys data=<key value> [key value ...] [NX | XX] [EX seconds | PX milliseconds"
                       + " | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]")
               .keys(KeySpec.keyNum(1, 2, "OW UPDATE"))
@@ -76,8 +68,7 @@ public final class ConditionalCommands {
       return;
     }
     if (hasCondition) {
-      String error = conditionError(request, entry);
-      if (error != null) {
+      if (conditionError(request, entry) instanceof String error) {
         throw new CommandError(error);
       }
     }

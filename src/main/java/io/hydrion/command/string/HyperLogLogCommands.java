@@ -24,13 +24,8 @@ import org.jspecify.annotations.Nullable;
 public final class HyperLogLogCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "PFADD",
-                  -2,
-                  "hyperloglog",
-                  "2.8.9",
-                  WRITE | DENYOOM | FAST,
-                  "key [element [element ...]]")
+          row("PFADD", -2, "hyperloglog", "2.8.9", WRITE | DENYOOM | FAST)
+              .syntax("key [element [element ...]]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to a HyperLogLog.")
@@ -46,20 +41,15 @@ public final class HyperLogLogCommands {
               .summary("Provides tools for testing HyperLogLogs.")
               .syscmd()
               .run(HyperLogLogCommands::pfdebug),
-          row(
-                  "PFMERGE",
-                  -2,
-                  "hyperloglog",
-                  "2.8.9",
-                  WRITE | DENYOOM,
-                  "destkey [sourcekey [sourcekey ...]]")
+          row("PFMERGE", -2, "hyperloglog", "2.8.9", WRITE | DENYOOM)
+              .syntax("destkey [sourcekey [sourcekey ...]]")
               .keys(1, 1, 1, "RW ACCESS INSERT")
               .keys(2, -1, 1, "RO ACCESS")
               .complexity("O(N), N = keys")
               .summary("Merges HyperLogLogs and stores the result.")
               .event("pfadd")
               .run(HyperLogLogCommands::pfmerge),
-          row("PFSELFTEST", 1, "hyperloglog", "2.8.9", ADMIN, "")
+          row("PFSELFTEST", 1, "hyperloglog", "2.8.9", ADMIN)
               .complexity("by the size of the test")
               .summary("Runs a self-test of the HyperLogLog code.")
               .syscmd()
@@ -284,8 +274,9 @@ public final class HyperLogLogCommands {
           dense
               ? sparse
               : ByteBuffer.wrap(
-                      request.scratchCopy(
-                          target.bytes(), target.valueOffset(), target.valueLength()))
+                      request
+                          .memory()
+                          .scratchCopy(target.bytes(), target.valueOffset(), target.valueLength()))
                   .slice(0, target.valueLength());
       markEdited(request, target);
     } else {

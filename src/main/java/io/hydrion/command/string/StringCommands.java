@@ -56,12 +56,8 @@ public final class StringCommands {
               .complexity("O(1)")
               .summary("Reads a string and deletes its key.")
               .run(StringCommands::getdel),
-          row(
-                  "GETEX",
-                  -2,
-                  "string",
-                  "6.2.0",
-                  WRITE | FAST,
+          row("GETEX", -2, "string", "6.2.0", WRITE | FAST)
+              .syntax(
                   "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT"
                       + " unix-time-milliseconds | PERSIST]")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
@@ -97,13 +93,8 @@ public final class StringCommands {
               .complexity("O(1)")
               .summary("Adds a floating-point number to a number.")
               .run(StringCommands::incrbyfloat),
-          row(
-                  "LCS",
-                  -3,
-                  "string",
-                  "7.0.0",
-                  READONLY,
-                  "key1 key2#0 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]")
+          row("LCS", -3, "string", "7.0.0", READONLY)
+              .syntax("key1 key2#0 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]")
               .keys(1, 2, 1, "RO ACCESS")
               .complexity("O(N*M), N and M = lengths of the strings")
               .summary("Finds the longest common subsequence of two strings.")
@@ -136,12 +127,8 @@ public final class StringCommands {
               .event("set")
               .deprecated("2.6.12", "`SET` with the `PX` argument")
               .run((request, out) -> setUntil(request, out, ExpireOptions.MILLIS)),
-          row(
-                  "SET",
-                  -3,
-                  "string",
-                  "1.0.0",
-                  WRITE | DENYOOM | BRIEF,
+          row("SET", -3, "string", "1.0.0", WRITE | DENYOOM | BRIEF)
+              .syntax(
                   "key value condition=[NX | XX | IFEQ ifeq-value^8.4.0 | IFNE ifne-value^8.4.0 |"
                       + " IFDEQ ifdeq-digest^8.4.0 | IFDNE ifdne-digest^8.4.0]^2.6.12"
                       + " [GET]^6.2.0 [EX seconds^2.6.12 | PX"

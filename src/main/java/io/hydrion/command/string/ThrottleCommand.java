@@ -24,23 +24,18 @@ import java.util.List;
 public final class ThrottleCommand {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "CL.THROTTLE",
-                  -5,
-                  "string",
-                  "8.0.0",
-                  WRITE | DENYOOM | FAST,
-                  "key max-burst:integer count period:integer [quantity:integer]")
+          row("CL.THROTTLE", -5, "string", "8.0.0", WRITE | DENYOOM | FAST)
+              .syntax("key max-burst:integer count period:integer [quantity:integer]")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
               .summary("Takes tokens from a rate limit, if it has enough.")
               .run(ThrottleCommand::throttle));
 
-  private static final long SECOND_NS = 1_000_000_000;
-  private static final long MILLI_NS = 1_000_000;
+  private static final long SECOND_NANOS = 1_000_000_000;
+  private static final long MILLI_NANOS = 1_000_000;
 
   /** The longest period, and time for all tokens to return: about 73 years. */
-  private static final long SPAN_NS_MAX = 1L << 61;
+  private static final long SPAN_NANOS_MAX = 1L << 61;
 
   private ThrottleCommand() {}
 
@@ -49,29 +44,29 @@ public final class ThrottleCommand {
       throw new CommandError(Errors.SYNTAX);
     }
     long count = upTo(request, 3, Long.MAX_VALUE);
-    long periodNs = upTo(request, 4, SPAN_NS_MAX / SECOND_NS) * SECOND_NS;
-    long tokenNs = count == 0 ? 0 : periodNs / count;
-    if (tokenNs == 0) {
+    long periodNanos = upTo(request, 4, SPAN_NANOS_MAX / SECOND_NANOS) * SECOND_NANOS;
+    long tokenNanos = count == 0 ? 0 : periodNanos / count;
+    if (tokenNanos == 0) {
       throw new CommandError("ERR zero rates are not supported");
     }
-    long limit = upTo(request, 2, SPAN_NS_MAX / tokenNs) + 1;
+    long limit = upTo(request, 2, SPAN_NANOS_MAX / tokenNanos) + 1;
     long quantity = request.argc() == 6 ? upTo(request, 5, Long.MAX_VALUE) : 1;
     Entry entry = request.writeKey(1);
-    long nowNs = request.now() * MILLI_NS;
-    long debtNs = Math.max(fullAtNs(entry), nowNs) - nowNs;
+    long nowNanos = request.now() * MILLI_NANOS;
+    long debtNanos = Math.max(fullAtNanos(entry), nowNanos) - nowNanos;
     boolean isPossible = quantity <= limit;
-    long waitNs = isPossible ? debtNs - (limit - quantity) * tokenNs : 0;
-    boolean isAllowed = isPossible && waitNs <= 0;
+    long waitNanos = isPossible ? debtNanos - (limit - quantity) * tokenNanos : 0;
+    boolean isAllowed = isPossible && waitNanos <= 0;
     if (isAllowed && quantity > 0) {
-      debtNs += quantity * tokenNs;
-      store(request, entry, nowNs + debtNs);
+      debtNanos += quantity * tokenNanos;
+      store(request, entry, nowNanos + debtNanos);
     }
     out.array(5);
     out.integer(isAllowed ? 0 : 1);
     out.integer(limit);
-    out.integer(Math.max(0, limit - Math.ceilDiv(debtNs, tokenNs)));
-    out.integer(waitNs > 0 ? Math.ceilDiv(waitNs, SECOND_NS) : -1);
-    out.integer(Math.ceilDiv(debtNs, SECOND_NS));
+    out.integer(Math.max(0, limit - Math.ceilDiv(debtNanos, tokenNanos)));
+    out.integer(waitNanos > 0 ? Math.ceilDiv(waitNanos, SECOND_NANOS) : -1);
+    out.integer(Math.ceilDiv(debtNanos, SECOND_NANOS));
   }
 
   private static long upTo(Request request, int i, long max) {
@@ -82,7 +77,7 @@ public final class ThrottleCommand {
     return value;
   }
 
-  private static long fullAtNs(Entry entry) {
+  private static long fullAtNanos(Entry entry) {
     Database.require(entry, ValueType.STRING);
     if (!entry.exists()) {
       return 0;
@@ -92,9 +87,9 @@ public final class ThrottleCommand {
     return Buffers.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
   }
 
-  private static void store(Request request, Entry entry, long fullAtNs) {
-    byte[] text = Bytes.of(Long.toString(fullAtNs));
-    long expireAt = Math.ceilDiv(fullAtNs, MILLI_NS);
+  private static void store(Request request, Entry entry, long fullAtNanos) {
+    byte[] text = Bytes.of(Long.toString(fullAtNanos));
+    long expireAt = Math.ceilDiv(fullAtNanos, MILLI_NANOS);
     request.db().setString(entry, text, 0, text.length, expireAt);
     request.effect(5).word("SET").argument(request, 1).bytes(text).word("PXAT").number(expireAt);
   }

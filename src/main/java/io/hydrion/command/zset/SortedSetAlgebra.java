@@ -34,13 +34,8 @@ public final class SortedSetAlgebra {
                       + " those of the result")
               .summary("Returns the members of the first sorted set that no other has.")
               .run((request, out) -> reply(request, Operation.DIFFERENCE, out)),
-          row(
-                  "ZDIFFSTORE",
-                  -4,
-                  "sorted-set",
-                  "6.2.0",
-                  WRITE | DENYOOM,
-                  "destination numkeys key [key ...]")
+          row("ZDIFFSTORE", -4, "sorted-set", "6.2.0", WRITE | DENYOOM)
+              .syntax("destination numkeys key [key ...]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(KeySpec.keyNum(2, "RO ACCESS"))
               .complexity(
@@ -48,12 +43,8 @@ public final class SortedSetAlgebra {
                       + " those of the result")
               .summary("Stores the members of the first sorted set that no other has.")
               .run((request, out) -> store(request, Operation.DIFFERENCE, out)),
-          row(
-                  "ZINTER",
-                  -3,
-                  "sorted-set",
-                  "6.2.0",
-                  READONLY,
+          row("ZINTER", -3, "sorted-set", "6.2.0", READONLY)
+              .syntax(
                   "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE aggregate=<SUM |"
                       + " MIN | MAX | COUNT^8.8.0>] [WITHSCORES]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
@@ -62,23 +53,14 @@ public final class SortedSetAlgebra {
                       + " the result")
               .summary("Returns the members common to all sorted sets.")
               .run((request, out) -> reply(request, Operation.INTERSECTION, out)),
-          row(
-                  "ZINTERCARD",
-                  -3,
-                  "sorted-set",
-                  "7.0.0",
-                  READONLY,
-                  "numkeys key [key ...] [LIMIT limit]")
+          row("ZINTERCARD", -3, "sorted-set", "7.0.0", READONLY)
+              .syntax("numkeys key [key ...] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
               .complexity("O(N*K), N = members of the smallest set, K = sets")
               .summary("Counts the members common to all sorted sets.")
               .run(SortedSetAlgebra::count),
-          row(
-                  "ZINTERSTORE",
-                  -4,
-                  "sorted-set",
-                  "2.0.0",
-                  WRITE | DENYOOM,
+          row("ZINTERSTORE", -4, "sorted-set", "2.0.0", WRITE | DENYOOM)
+              .syntax(
                   "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE"
                       + " aggregate=<SUM | MIN | MAX | COUNT^8.8.0>]")
               .keys(1, 1, 1, "OW UPDATE")
@@ -88,12 +70,8 @@ public final class SortedSetAlgebra {
                       + " the result")
               .summary("Stores the members common to all sorted sets.")
               .run((request, out) -> store(request, Operation.INTERSECTION, out)),
-          row(
-                  "ZUNION",
-                  -3,
-                  "sorted-set",
-                  "6.2.0",
-                  READONLY,
+          row("ZUNION", -3, "sorted-set", "6.2.0", READONLY)
+              .syntax(
                   "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE aggregate=<SUM |"
                       + " MIN | MAX | COUNT^8.8.0>] [WITHSCORES]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
@@ -101,12 +79,8 @@ public final class SortedSetAlgebra {
                   "O(N)+O(M*log(M)), N = members of all the sets, M = members of the result")
               .summary("Returns the union of sorted sets.")
               .run((request, out) -> reply(request, Operation.UNION, out)),
-          row(
-                  "ZUNIONSTORE",
-                  -4,
-                  "sorted-set",
-                  "2.0.0",
-                  WRITE | DENYOOM,
+          row("ZUNIONSTORE", -4, "sorted-set", "2.0.0", WRITE | DENYOOM)
+              .syntax(
                   "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE"
                       + " aggregate=<SUM | MIN | MAX | COUNT^8.8.0>]")
               .keys(1, 1, 1, "OW UPDATE")
@@ -176,7 +150,7 @@ public final class SortedSetAlgebra {
     SortedSetAlgebra algebra = new SortedSetAlgebra(request, operation, 2, true, false);
     algebra.read();
     ScoredList result = algebra.result();
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     int size = result.size();
     if (size > 0) {
       draft.sortedSet().build(size, result.longest(), result.textBytes(), result);
@@ -208,7 +182,7 @@ public final class SortedSetAlgebra {
   }
 
   private void find(int keys) {
-    request.reserve((long) keys * BYTES_A_SET);
+    request.memory().reserve((long) keys * BYTES_A_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
       Entry entry = request.key(i, new Entry());
       boolean isThere = request.db().read(entry);
@@ -218,8 +192,8 @@ public final class SortedSetAlgebra {
       boolean isPlain = isThere && entry.type() == ValueType.SET;
       operands.add(
           isPlain
-              ? new ScoredOperand(request.db().newSet(entry), null)
-              : new ScoredOperand(null, request.db().newSortedSet(entry)));
+              ? new ScoredOperand(request.values().newSet(entry), null)
+              : new ScoredOperand(null, request.values().newSortedSet(entry)));
     }
   }
 
@@ -277,7 +251,7 @@ public final class SortedSetAlgebra {
 
   /** The members of the result, in order. */
   private ScoredList result() {
-    ScoredList result = new ScoredList(request.keyspace().seed(), request::reserve);
+    ScoredList result = new ScoredList(request.keyspace().seed(), request.memory()::reserve);
     switch (operation) {
       case INTERSECTION -> {
         operands.sort(SMALLEST_FIRST);

@@ -27,12 +27,8 @@ import org.jspecify.annotations.Nullable;
 public final class SortedSetCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "ZADD",
-                  -4,
-                  "sorted-set",
-                  "1.2.0",
-                  WRITE | DENYOOM | FAST,
+          row("ZADD", -4, "sorted-set", "1.2.0", WRITE | DENYOOM | FAST)
+              .syntax(
                   "key [NX | XX]^3.0.2 [GT | LT]^6.2.0 [change=CH]^3.0.2 [increment=INCR]^3.0.2"
                       + " score member [score member ...]")
               .keys(1, 1, 1, "RW UPDATE")
@@ -61,13 +57,8 @@ public final class SortedSetCommands {
               .summary("Returns the scores of several members.")
               .element(2)
               .run(SortedSetCommands::scores),
-          row(
-                  "ZRANDMEMBER",
-                  -2,
-                  "sorted-set",
-                  "6.2.0",
-                  READONLY,
-                  "key options=[count [WITHSCORES]]")
+          row("ZRANDMEMBER", -2, "sorted-set", "6.2.0", READONLY)
+              .syntax("key options=[count [WITHSCORES]]")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(N), N = members returned")
@@ -87,26 +78,16 @@ public final class SortedSetCommands {
               .history("2.4.0", "takes several members")
               .element(2)
               .run(SortedSetCommands::remove),
-          row(
-                  "ZREVRANK",
-                  -3,
-                  "sorted-set",
-                  "2.0.0",
-                  READONLY | FAST,
-                  "key member [WITHSCORE]^7.2.0")
+          row("ZREVRANK", -3, "sorted-set", "2.0.0", READONLY | FAST)
+              .syntax("key member [WITHSCORE]^7.2.0")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Returns the rank of a member, counted from the highest score.")
               .history("7.2.0", "option WITHSCORE")
               .element(2)
               .run((request, out) -> rank(request, true, out)),
-          row(
-                  "ZSCAN",
-                  -3,
-                  "sorted-set",
-                  "2.8.0",
-                  READONLY,
-                  "key cursor [MATCH pattern] [COUNT count] [NOSCORES]^8.0.0")
+          row("ZSCAN", -3, "sorted-set", "2.8.0", READONLY)
+              .syntax("key cursor [MATCH pattern] [COUNT count] [NOSCORES]^8.0.0")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(1) a call, O(N) for a whole walk, N = members of the sorted set")
@@ -150,8 +131,7 @@ public final class SortedSetCommands {
     for (int flag; first < request.argc() && (flag = flag(request, first)) != 0; first++) {
       flags |= flag;
     }
-    String error = check(request, flags, first);
-    if (error != null) {
+    if (check(request, flags, first) instanceof String error) {
       throw new CommandError(error);
     }
     double score = Double.NaN;
@@ -163,7 +143,7 @@ public final class SortedSetCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     if ((flags & INCR) != 0) {
       increment(request, entry, flags, first + 1, score, set, out);
     } else if (!isThere && (flags & XX) != 0) {
@@ -207,7 +187,7 @@ public final class SortedSetCommands {
     return null;
   }
 
-  /** Members that have been added are kept and logged even if there is no room for the rest. */
+  /** Members that have been added are kept and logged even if there is no memory for the rest. */
   private static long addAll(
       Request request, Entry entry, int flags, int first, double lastScore, SortedSetValue set) {
     MemoryCheck.forArguments(request);
@@ -300,7 +280,7 @@ public final class SortedSetCommands {
   }
 
   private static void size(Request request, RespWriter out) {
-    out.integer(request.db().sortedSet(request.readKey(1)).size());
+    out.integer(request.values().sortedSet(request.readKey(1)).size());
   }
 
   private static void increment(Request request, RespWriter out) {
@@ -308,7 +288,7 @@ public final class SortedSetCommands {
   }
 
   private static void scores(Request request, RespWriter out) {
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       replyScore(request, i, set, out);
@@ -341,7 +321,7 @@ public final class SortedSetCommands {
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     if (isCounted && (!isThere || count == 0)) {
       out.array(0);
     } else if (!isThere) {
@@ -395,7 +375,7 @@ public final class SortedSetCommands {
     long wanted = Math.min(count, size);
     RandomGenerator random = request.random();
     if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
-      request.reserve(wanted * DRAWN_BYTES);
+      request.memory().reserve(wanted * DRAWN_BYTES);
       replyHead(wanted, withScores, out);
       LongOpenHashSet drawn = new LongOpenHashSet();
       while (drawn.size() < wanted) {
@@ -424,7 +404,7 @@ public final class SortedSetCommands {
     if (withScore && !request.is(3, "withscore")) {
       throw new CommandError(Errors.SYNTAX);
     }
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     if (!set.find(request.buffer(2), request.offset(2), request.length(2))) {
       if (withScore) {
         out.nilArray();
@@ -445,7 +425,7 @@ public final class SortedSetCommands {
 
   private static void remove(Request request, RespWriter out) {
     Entry entry = request.writeKey(1);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     long removed = 0;
     for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
       removed += set.remove(request.buffer(i), request.offset(i), request.length(i)) ? 1 : 0;
@@ -462,13 +442,13 @@ public final class SortedSetCommands {
         out,
         ValueType.SORTED_SET,
         entry -> {
-          SortedSetValue set = request.db().newSortedSet(entry);
+          SortedSetValue set = request.values().newSortedSet(entry);
           return (cursor, scan) -> set.scan(cursor, 1, scan::scored);
         });
   }
 
   private static void score(Request request, RespWriter out) {
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     replyScore(request, 2, set, out);
   }
 }

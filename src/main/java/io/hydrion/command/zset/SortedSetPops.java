@@ -19,13 +19,8 @@ import java.util.List;
 public final class SortedSetPops {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "BZMPOP",
-                  -5,
-                  "sorted-set",
-                  "7.0.0",
-                  WRITE | BLOCKING,
-                  "timeout:double numkeys key [key ...] <MIN | MAX> [COUNT count]")
+          row("BZMPOP", -5, "sorted-set", "7.0.0", WRITE | BLOCKING)
+              .syntax("timeout:double numkeys key [key ...] <MIN | MAX> [COUNT count]")
               .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
               .complexity(
                   "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
@@ -33,13 +28,8 @@ public final class SortedSetPops {
                   "Removes and returns members of the first non-empty sorted set, and waits if all"
                       + " are empty.")
               .run(SortedSetPops::awaitSome),
-          row(
-                  "BZPOPMAX",
-                  -3,
-                  "sorted-set",
-                  "5.0.0",
-                  WRITE | BLOCKING | FAST,
-                  "key [key ...] timeout:double")
+          row("BZPOPMAX", -3, "sorted-set", "5.0.0", WRITE | BLOCKING | FAST)
+              .syntax("key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary(
@@ -48,13 +38,8 @@ public final class SortedSetPops {
               .history("6.0.0", "the timeout may have a fraction")
               .event("zpopmax")
               .run((request, out) -> awaitOne(request, true, out)),
-          row(
-                  "BZPOPMIN",
-                  -3,
-                  "sorted-set",
-                  "5.0.0",
-                  WRITE | BLOCKING | FAST,
-                  "key [key ...] timeout:double")
+          row("BZPOPMIN", -3, "sorted-set", "5.0.0", WRITE | BLOCKING | FAST)
+              .syntax("key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary(
@@ -63,13 +48,8 @@ public final class SortedSetPops {
               .history("6.0.0", "the timeout may have a fraction")
               .event("zpopmin")
               .run((request, out) -> awaitOne(request, false, out)),
-          row(
-                  "ZMPOP",
-                  -4,
-                  "sorted-set",
-                  "7.0.0",
-                  WRITE,
-                  "numkeys key [key ...] <MIN | MAX> [COUNT count]")
+          row("ZMPOP", -4, "sorted-set", "7.0.0", WRITE)
+              .syntax("numkeys key [key ...] <MIN | MAX> [COUNT count]")
               .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
               .complexity(
                   "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
@@ -135,7 +115,7 @@ public final class SortedSetPops {
   private static void await(
       Request request, int firstKey, int lastKey, long timeout, RespWriter out) {
     if (request.mayBlock()) {
-      request.block(firstKey, lastKey, timeout, RespWriter::nilArray);
+      request.suspension().block(firstKey, lastKey, timeout, RespWriter::nilArray);
     } else {
       out.nilArray();
     }
@@ -163,7 +143,7 @@ public final class SortedSetPops {
     if (request.db().write(entry) && request.isRetry() && entry.type() != ValueType.SORTED_SET) {
       entry.absent();
     }
-    return request.db().sortedSet(entry);
+    return request.values().sortedSet(entry);
   }
 
   /** Pops members of the first non-empty key; true when there is a reply. */

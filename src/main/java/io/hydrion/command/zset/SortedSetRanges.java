@@ -31,12 +31,8 @@ public final class SortedSetRanges {
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Counts the members within a lexicographical range.")
               .run((request, out) -> count(request, By.MEMBER, out)),
-          row(
-                  "ZRANGE",
-                  -4,
-                  "sorted-set",
-                  "1.2.0",
-                  READONLY,
+          row("ZRANGE", -4, "sorted-set", "1.2.0", READONLY)
+              .syntax(
                   "key start:string stop:string [BYSCORE | BYLEX]^6.2.0 [REV]^6.2.0 [LIMIT offset"
                       + " count]^6.2.0 [WITHSCORES]")
               .keys(1, 1, 1, "RO ACCESS")
@@ -44,38 +40,23 @@ public final class SortedSetRanges {
               .summary("Returns members within a range of ranks, scores or names.")
               .history("6.2.0", "options REV, BYSCORE, BYLEX and LIMIT")
               .run((request, out) -> range(request, null, Direction.ANY, out)),
-          row(
-                  "ZRANGEBYLEX",
-                  -4,
-                  "sorted-set",
-                  "2.8.9",
-                  READONLY,
-                  "key min max [LIMIT offset count]")
+          row("ZRANGEBYLEX", -4, "sorted-set", "2.8.9", READONLY)
+              .syntax("key min max [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a lexicographical range.")
               .deprecated("6.2.0", "`ZRANGE` with `BYLEX`")
               .run((request, out) -> range(request, By.MEMBER, Direction.FORWARD, out)),
-          row(
-                  "ZRANGEBYSCORE",
-                  -4,
-                  "sorted-set",
-                  "1.0.5",
-                  READONLY,
-                  "key min:double max:double [WITHSCORES]^2.0.0 [LIMIT offset count]")
+          row("ZRANGEBYSCORE", -4, "sorted-set", "1.0.5", READONLY)
+              .syntax("key min:double max:double [WITHSCORES]^2.0.0 [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a score range.")
               .history("2.0.0", "option WITHSCORES")
               .deprecated("6.2.0", "`ZRANGE` with `BYSCORE`")
               .run((request, out) -> range(request, By.SCORE, Direction.FORWARD, out)),
-          row(
-                  "ZRANGESTORE",
-                  -5,
-                  "sorted-set",
-                  "6.2.0",
-                  WRITE | DENYOOM,
-                  "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]")
+          row("ZRANGESTORE", -5, "sorted-set", "6.2.0", WRITE | DENYOOM)
+              .syntax("dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, 2, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members stored")
@@ -102,25 +83,15 @@ public final class SortedSetRanges {
               .summary("Returns members within a range of ranks, highest score first.")
               .deprecated("6.2.0", "`ZRANGE` with `REV`")
               .run((request, out) -> range(request, By.RANK, Direction.REVERSE, out)),
-          row(
-                  "ZREVRANGEBYLEX",
-                  -4,
-                  "sorted-set",
-                  "2.8.9",
-                  READONLY,
-                  "key max min [LIMIT offset count]")
+          row("ZREVRANGEBYLEX", -4, "sorted-set", "2.8.9", READONLY)
+              .syntax("key max min [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a lexicographical range, in reverse order.")
               .deprecated("6.2.0", "`ZRANGE` with `REV` and `BYLEX`")
               .run((request, out) -> range(request, By.MEMBER, Direction.REVERSE, out)),
-          row(
-                  "ZREVRANGEBYSCORE",
-                  -4,
-                  "sorted-set",
-                  "2.2.0",
-                  READONLY,
-                  "key max:double min:double [WITHSCORES] [LIMIT offset count]")
+          row("ZREVRANGEBYSCORE", -4, "sorted-set", "2.2.0", READONLY)
+              .syntax("key max:double min:double [WITHSCORES] [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a score range, highest score first.")
@@ -133,7 +104,7 @@ public final class SortedSetRanges {
   private static void count(Request request, By by, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
     range.readBounds();
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     range.resolve(set);
     out.integer(range.count());
   }
@@ -142,7 +113,7 @@ public final class SortedSetRanges {
     ScoreRange range = new ScoreRange(request, 1, by, direction);
     range.readOptions(true);
     range.readBounds();
-    SortedSetValue set = request.db().sortedSet(request.readKey(1));
+    SortedSetValue set = request.values().sortedSet(request.readKey(1));
     range.resolve(set);
     long left = range.count();
     SortedSetCommands.replyHead(left, range.withScores(), out);
@@ -161,9 +132,9 @@ public final class SortedSetRanges {
     range.readOptions(false);
     range.readBounds();
     Entry source = request.readKey(2);
-    SortedSetValue set = request.db().sortedSet(source);
+    SortedSetValue set = request.values().sortedSet(source);
     range.resolve(set);
-    ValueDraft draft = request.db().draft();
+    ValueDraft draft = request.values().draft();
     long count = range.count();
     if (count > 0) {
       copy(set, range.first(), count, draft.sortedSet());
@@ -245,7 +216,7 @@ public final class SortedSetRanges {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
     range.readBounds();
     Entry entry = request.writeKey(1);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.values().sortedSet(entry);
     range.resolve(set);
     if (range.count() > 0) {
       set.removeRange(range.first(), range.count());

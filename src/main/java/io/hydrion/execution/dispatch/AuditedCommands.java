@@ -66,7 +66,7 @@ public final class AuditedCommands {
       try {
         handler.handle(request, out);
         if (out.errors() == errors) {
-          outcome = request.waits() ? Outcome.UNKNOWN : Outcome.SUCCESS;
+          outcome = request.suspension().waits() ? Outcome.UNKNOWN : Outcome.SUCCESS;
         }
       } finally {
         if (!request.session().isPrimary()

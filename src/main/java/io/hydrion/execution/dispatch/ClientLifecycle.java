@@ -1,11 +1,11 @@
 package io.hydrion.execution.dispatch;
 
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.session.ClusterState;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.Pause;
 import java.util.function.Consumer;
 
 /** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */
@@ -21,13 +21,12 @@ public final class ClientLifecycle {
       ServerContext context,
       CommandExecutor executor,
       Transactions transactions,
-      Pause pause,
       Consumer<Session> resetModules,
       Consumer<Session> forgetReplica) {
+    pause = context.pause();
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
-    this.pause = pause;
     this.resetModules = resetModules;
     this.forgetReplica = forgetReplica;
   }
@@ -40,8 +39,7 @@ public final class ClientLifecycle {
     context.tracking().forget(session);
     transactions.forget(session);
     forgetReplica.accept(session);
-    ClusterState.Forwarding forwarding = session.cluster().forwarding();
-    if (forwarding != null) {
+    if (session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding) {
       forwarding.close();
     }
   }

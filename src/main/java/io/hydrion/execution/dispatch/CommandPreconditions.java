@@ -4,16 +4,16 @@ import static io.hydrion.config.Directives.ENABLE_DEBUG_COMMAND;
 
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandExecutor;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.metrics.Monitors;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Transaction;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
@@ -60,15 +60,13 @@ final class CommandPreconditions {
       ServerContext context,
       CommandExecutor executor,
       Transactions transactions,
-      Pause pause,
       Eviction eviction,
       Throttle throttle) {
+    pause = context.pause();
     this.throttle = throttle;
-
     this.context = context;
     this.executor = executor;
     this.transactions = transactions;
-    this.pause = pause;
     this.eviction = eviction;
     serverFlags = context.flags();
     attackWarnings = new LogThrottle(context.clock());
@@ -96,7 +94,6 @@ final class CommandPreconditions {
       session.cutOff();
       return null;
     }
-
     CommandSpec command = row == null ? null : request.resolve(row);
     if (command == null || !command.accepts(request.argc())) {
       return reject(session, worker, command, misuse(request, row, command));
@@ -167,7 +164,7 @@ final class CommandPreconditions {
         && !command.has(CommandFlags.ALLOW_BUSY)) {
       return reject(session, worker, command, serverFlags.busyError());
     }
-    if ((session.isMonitor() || session.peer() == Session.Peer.REPLICA)
+    if ((session.modes().isMonitor || session.peer() == Session.Peer.REPLICA)
         && (command.flags() & KEYSPACE) != 0) {
       return reject(session, worker, command, "ERR Replica can't interact with the keyspace");
     }
@@ -182,7 +179,7 @@ final class CommandPreconditions {
   /** Whether the command has to wait for the end of a pause; its client is halted then. */
   private boolean postpones(Session session, Request request) {
     boolean waits =
-        !session.isMonitor()
+        !session.modes().isMonitor
             && session.peer() != Session.Peer.REPLICA
             && pause.postpones(session, request.flags());
     if (waits) {
@@ -241,7 +238,6 @@ final class CommandPreconditions {
   /** Replies what the interceptor says, unless another server runs the command. */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
-
     if (executor.forward(request, error)) {
       return;
     }
@@ -286,7 +282,7 @@ final class CommandPreconditions {
 
   private @Nullable String permission(Session session, Request request, CommandSpec command) {
     if (command.has(CommandFlags.PROTECTED)
-        && !context.settings().get(ENABLE_DEBUG_COMMAND).allows(session.isLocal())) {
+        && !context.settings().get(ENABLE_DEBUG_COMMAND).allows(session.addresses().isLoopback())) {
       context.audit().denied(session.actor(), "protected-command", command.fullName());
       return "ERR "
           + command.name().toUpperCase(Locale.ROOT)
@@ -308,8 +304,7 @@ final class CommandPreconditions {
 
   @Nullable CommandSpec reject(
       Session session, Worker worker, @Nullable CommandSpec command, String error) {
-    Transaction transaction = session.transaction();
-    if (transaction != null) {
+    if (session.transaction() instanceof Transaction transaction) {
       transaction.fail();
     }
     if (command != null) {
@@ -338,8 +333,8 @@ final class CommandPreconditions {
   private static String unknownCommand(Request request) {
     StringBuilder args = new StringBuilder();
     for (int i = 1; i < request.argc() && args.length() < QUOTED_MAX; i++) {
-      int room = QUOTED_MAX - args.length();
-      args.append('\'').append(cut(request, i, room)).append("' ");
+      int space = QUOTED_MAX - args.length();
+      args.append('\'').append(cut(request, i, space)).append("' ");
     }
     return "ERR unknown command '"
         + cut(request, 0, QUOTED_MAX)

@@ -4,15 +4,15 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
-import io.hydrion.execution.Pause;
-import io.hydrion.execution.PostCommandTasks;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.change.PostCommandTasks;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.session.InternalSession;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.CommandError;
@@ -42,8 +42,8 @@ public final class DirectAccess {
   private static final int KEY_BYTES = 256;
 
   private static final CommandSpec SET =
-      CommandDefinition.row(
-              "set", -3, "string", "1.0.0", CommandFlags.WRITE | CommandFlags.DENYOOM, "key value")
+      CommandDefinition.row("set", -3, "string", "1.0.0", CommandFlags.WRITE | CommandFlags.DENYOOM)
+          .syntax("key value")
           .summary("Sets a string.")
           .run((request, out) -> {})
           .command();
@@ -70,14 +70,13 @@ public final class DirectAccess {
       CommandExecutor executor,
       Eviction eviction,
       Reclaimer reclaimer,
-      Pause pause,
       LongConsumer awaitLog,
       Consumer<PendingReplies> awaitReplicas) {
+    pause = context.pause();
     this.context = context;
     this.executor = executor;
     this.eviction = eviction;
     this.reclaimer = reclaimer;
-    this.pause = pause;
     this.awaitLog = awaitLog;
     this.awaitReplicas = awaitReplicas;
     keyspace = context.keyspace();
@@ -120,8 +119,7 @@ public final class DirectAccess {
   /** Drops references into the store, which would keep freed slabs in memory. Never waits. */
   public void forgetValues() {
     for (int i = 0; i < callers.length(); i++) {
-      Caller caller = callers.get(i);
-      if (caller != null && keyspace.shard(i).tryLock()) {
+      if (callers.get(i) instanceof Caller caller && keyspace.shard(i).tryLock()) {
         try {
           caller.entry.clear();
           caller.worker.forgetValues();
@@ -148,8 +146,7 @@ public final class DirectAccess {
 
   /** As {@link #begin}, for a change: waits until writes are allowed. */
   private Caller beginChange(byte[] key) {
-    String error = context.flags().writeError();
-    if (error != null) {
+    if (context.flags().writeError() instanceof String error) {
       throw new CommandError(error);
     }
     while (true) {
@@ -178,6 +175,7 @@ public final class DirectAccess {
         worker.storeRules().finish(worker.request());
       }
       worker.effects().append();
+      worker.keyChanges().deliver();
       if (keyspace.stores().isUsed()) {
         worker.storeRules().demote(worker.request());
       }
@@ -195,7 +193,7 @@ public final class DirectAccess {
       }
     } finally {
       if (caller.entry.valueLength() > Heap.UNCHECKED_MAX) {
-        caller.entry.clear(); // at once: the next write may need the room
+        caller.entry.clear(); // at once: the next write may need the space
       }
       caller.shard.unlock();
     }
@@ -238,7 +236,6 @@ public final class DirectAccess {
   }
 
   public byte @Nullable [] get(byte[] key) {
-
     Caller caller = begin(key);
     try {
       return findString(caller) ? caller.entry.copyValue() : null;

@@ -3,16 +3,15 @@ package io.hydrion.execution.dispatch;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.LongCommands;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.Sessions;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.execution.tier.Tiering;
 import io.hydrion.execution.tracking.Tracker;
 import io.hydrion.protocol.CommandBatch;
@@ -21,7 +20,6 @@ import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.security.audit.LogTags;
-import io.hydrion.util.Scheduler;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,22 +44,18 @@ public final class Dispatcher {
       ServerContext context,
       CommandExecutor executor,
       Transactions transactions,
-      Pause pause,
       Eviction eviction,
       Reclaimer reclaimer,
-      Tiering tiering,
-      Sessions sessions,
-      Scheduler timers) {
+      Tiering tiering) {
+    sessions = context.sessions();
     this.context = context;
     this.executor = executor;
     this.eviction = eviction;
     this.reclaimer = reclaimer;
-    this.sessions = sessions;
     this.tiering = tiering;
     serverFlags = context.flags();
     preconditions =
-        new CommandPreconditions(
-            context, executor, transactions, pause, eviction, new Throttle(context, timers));
+        new CommandPreconditions(context, executor, transactions, eviction, new Throttle(context));
   }
 
   /**
@@ -117,8 +111,7 @@ public final class Dispatcher {
           }
         }
         at = next;
-        String error = decoder.error();
-        if (error != null) {
+        if (decoder.error() instanceof String error) {
           out.error("ERR " + error);
           session.closeAfterReply();
           return end;
@@ -140,7 +133,7 @@ public final class Dispatcher {
             .recordReplies(
                 out.drained() - drained + out.length(),
                 worker.nowMillis(),
-                sessions.replyPeakResetMs());
+                sessions.replyPeakResetMillis());
       }
       worker.end();
       if (end - from > COUNTED_FROM) {
@@ -259,7 +252,6 @@ public final class Dispatcher {
    */
   private void runChecked(
       Session session, Worker worker, byte[] a, int i, @Nullable CommandSpec command) {
-
     while (true) {
       Request request = point(session, worker, a, i, command);
       int restrictions = serverFlags.restrictions();

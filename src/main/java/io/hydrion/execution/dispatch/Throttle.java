@@ -41,10 +41,10 @@ final class Throttle {
   private final Logins logins;
   private final Scheduler timers;
 
-  Throttle(ServerContext context, Scheduler timers) {
+  Throttle(ServerContext context) {
+    timers = context.timers();
     limiter = context.rateLimiter();
     logins = context.logins();
-    this.timers = timers;
   }
 
   /**
@@ -64,7 +64,6 @@ final class Throttle {
     }
     if (session.isHttp
         && (session.admittedUser == null || user.name().equals(session.admittedUser))) {
-
       if (!isExec) {
         limiter.charge(session.ip(), user);
       }

@@ -7,13 +7,13 @@ import static io.hydrion.config.Directives.MAXMEMORY_SAMPLES;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
-import io.hydrion.execution.EvictionPool;
-import io.hydrion.execution.EvictionPool.Candidate;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.execution.worker.EvictionPool;
+import io.hydrion.execution.worker.EvictionPool.Candidate;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
@@ -61,7 +61,7 @@ public final class Eviction {
   /** How many partitions are sampled for one eviction while the pool is nearly empty. */
   private static final int DRAWS_MAX = 16;
 
-  private static final long TENACITY_STEP_NS = 50_000;
+  private static final long TENACITY_STEP_NANOS = 50_000;
 
   // Results of evictOne besides a number of bytes.
   private static final long NOTHING_LEFT = -1;
@@ -84,10 +84,10 @@ public final class Eviction {
   private final AtomicBoolean shrinking = new AtomicBoolean();
   private final LongAdder evictedKeys = new LongAdder();
 
-  public Eviction(ServerContext context, CommandExecutor executor, Scheduler timers) {
+  public Eviction(ServerContext context, CommandExecutor executor) {
+    timers = context.timers();
     this.context = context;
     this.executor = executor;
-    this.timers = timers;
     settings = context.settings();
     flags = context.flags();
     stores = context.keyspace().stores();
@@ -245,7 +245,7 @@ public final class Eviction {
         && (evict(worker, store.ownPolicy(), 2 * addedBytes, isNeeded) || !isNeeded.getAsBoolean());
   }
 
-  /** The error for a write of about this size into a database for which there is no room. */
+  /** The error for a write of about this size into a database for which there is no memory. */
   public String refusal(int database, long bytes) {
     NamedStore store = stores.of(database);
     if (store != null && !store.canHold(bytes)) {
@@ -372,19 +372,19 @@ public final class Eviction {
     return freed != NOTHING_LEFT;
   }
 
-  private boolean isTimeUp(long beganNs) {
-    return context.clock().nanos() - beganNs
-        > timeLimitNs(settings.get(MAXMEMORY_EVICTION_TENACITY));
+  private boolean isTimeUp(long beganNanos) {
+    return context.clock().nanos() - beganNanos
+        > timeLimitNanos(settings.get(MAXMEMORY_EVICTION_TENACITY));
   }
 
   /** The time limit of one call: half a millisecond by default, none with a tenacity of 100. */
-  static long timeLimitNs(int tenacity) {
+  static long timeLimitNanos(int tenacity) {
     if (tenacity >= 100) {
       return Long.MAX_VALUE;
     }
     return tenacity <= 10
-        ? tenacity * TENACITY_STEP_NS
-        : (long) (10 * TENACITY_STEP_NS * Math.pow(1.15, tenacity - 10.0));
+        ? tenacity * TENACITY_STEP_NANOS
+        : (long) (10 * TENACITY_STEP_NANOS * Math.pow(1.15, tenacity - 10.0));
   }
 
   /** Evicts a key, unless that has become unnecessary; returns its size, or NOTHING_LEFT. */
@@ -442,16 +442,18 @@ public final class Eviction {
       if (partition == null || partition.inMemory(volatileOnly) == 0) {
         pool.recount();
       } else if (samples(policy) > 0) {
-        partition.sample(
-            samples(policy) * EvictionPool.EVICTIONS_PER_SAMPLE,
-            volatileOnly,
-            pool.entry,
-            key -> {
-              if (!spares || !keyspace.isHidden(key.slot())) {
-                pool.offer(key, pool.sampled.score(policy, partition, worker.nowMillis()));
-              }
-            });
-      } else if (partition.random(pool.entry, pool.random, volatileOnly)) {
+        partition
+            .scanner()
+            .sample(
+                samples(policy) * EvictionPool.EVICTIONS_PER_SAMPLE,
+                volatileOnly,
+                pool.entry,
+                key -> {
+                  if (!spares || !keyspace.isHidden(key.slot())) {
+                    pool.offer(key, pool.sampled.score(policy, partition, worker.nowMillis()));
+                  }
+                });
+      } else if (partition.scanner().random(pool.entry, pool.random, volatileOnly)) {
         pool.offer(pool.entry, Long.MIN_VALUE);
       }
     } finally {
@@ -473,14 +475,13 @@ public final class Eviction {
     }
     executor.begin(worker, shard.index());
     shard.unlock(); // begin holds it now
-
     try {
       EvictionPool pool = worker.evictionPool();
       Entry key = pool.entry;
       Partition partition = shard.partition(candidate.database);
       if (partition == null
           || !pool.isSelected(candidate.database)
-          || !partition.findAgain(key, candidate.slot, candidate.element)
+          || !partition.scanner().findAgain(key, candidate.slot, candidate.element)
           || (policy.scope() != Scope.ALL && !key.hasExpiry())
           || pool.sampled.score(policy, partition, worker.nowMillis()) < candidate.score) {
         return TRY_AGAIN;

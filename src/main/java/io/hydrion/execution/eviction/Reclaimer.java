@@ -38,15 +38,15 @@ public final class Reclaimer implements DirectReclaim {
 
   private static final int LARGE_BYTES = 1 << 20;
 
-  private static final long TICK_MS = 100;
-  private static final long BLOCKED_MS = 5;
+  private static final long TICK_MILLIS = 100;
+  private static final long BLOCKED_MILLIS = 5;
   private static final int TICKS_PER_RETRY = 300;
   private static final int TICKS_PER_WARNING = 600;
 
   /** The background thread pauses after each step, and looks at its other tasks after these. */
   private static final int STEPS_PER_TURN = 16;
 
-  private static final long PAUSE_NS = 200_000;
+  private static final long PAUSE_NANOS = 200_000;
 
   /** An assisting writer does a step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
@@ -63,7 +63,7 @@ public final class Reclaimer implements DirectReclaim {
   private final SlabAllocator slabs;
   private final Defragmenter defragmenter;
   private final Scheduler timers;
-  private final LogThrottle crowdingWarnings;
+  private final LogThrottle displacementWarnings;
   private final AtomicBoolean isPurgeWanted = new AtomicBoolean();
   private final AtomicLong defragMillis = new AtomicLong();
 
@@ -95,7 +95,7 @@ public final class Reclaimer implements DirectReclaim {
     slabs = context.keyspace().slabs();
     defragmenter = context.keyspace().defragmenter();
     countsAtReset = defragmenter.counts();
-    crowdingWarnings = new LogThrottle(context.clock());
+    displacementWarnings = new LogThrottle(context.clock());
   }
 
   /** Starts the background work, and follows maxmemory. */
@@ -103,7 +103,7 @@ public final class Reclaimer implements DirectReclaim {
     context.settings().addListener(this::applyLimit, MAXMEMORY, WORK_MEMORY);
     context.settings().addListener(eviction::shrinkSoon, MAXMEMORY_POLICY);
     slabs.prefaultOn(task -> timers.after(0, task));
-    timers.every(TICK_MS, this::tick);
+    timers.every(TICK_MILLIS, this::tick);
   }
 
   private void applyLimit() {
@@ -111,7 +111,7 @@ public final class Reclaimer implements DirectReclaim {
     budget.setLimits(wanted, context.settings().get(WORK_MEMORY));
     if (Long.compareUnsigned(wanted, budget.capacity()) > 0) {
       LOG.warn(
-          "maxmemory is {} bytes, but this machine or heap has room for {}. The lower limit"
+          "maxmemory is {} bytes, but this machine or heap can hold {}. The lower limit"
               + " applies.",
           Long.toUnsignedString(wanted),
           budget.capacity());
@@ -135,7 +135,7 @@ public final class Reclaimer implements DirectReclaim {
       eviction.shrinkSoon();
     }
     warnIfMachineIsFull();
-    warnIfKeysAreCrowdedOut();
+    warnIfKeysAreDisplaced();
     boolean purges = isPurgeWanted.getAndSet(false);
     isPurging |= purges;
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
@@ -158,9 +158,8 @@ public final class Reclaimer implements DirectReclaim {
     }
   }
 
-  private void warnIfKeysAreCrowdedOut() {
-    Part largest = budget.crowdingPart();
-    if (largest != null && crowdingWarnings.admits()) {
+  private void warnIfKeysAreDisplaced() {
+    if (budget.dominantPart() instanceof Part largest && displacementWarnings.admits()) {
       LOG.warn(
           "Less than half of the memory limit of {} bytes is left for keys: budget.{} takes {}."
               + " See MEMORY STATS. This is logged at most once a minute.",
@@ -179,13 +178,13 @@ public final class Reclaimer implements DirectReclaim {
         if (!isDefragmenting()) {
           defragSince = context.clock().millis();
         }
-        LockSupport.parkNanos(PAUSE_NS);
+        LockSupport.parkNanos(PAUSE_NANOS);
       }
     }
     if (progress != Progress.IDLE) {
       isContinuing = true;
       Future<?> unused =
-          timers.after(progress == Progress.BLOCKED ? BLOCKED_MS : 0, this::defragment);
+          timers.after(progress == Progress.BLOCKED ? BLOCKED_MILLIS : 0, this::defragment);
     } else {
       endDefragmentation();
     }

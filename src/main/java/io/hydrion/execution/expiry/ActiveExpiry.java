@@ -7,9 +7,9 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.LocalExpiries;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
@@ -26,9 +26,9 @@ import java.util.function.Predicate;
 public final class ActiveExpiry {
   private static final int KEYS_PER_STEP = 64;
   private static final int FIELDS_PER_STEP = 256;
-  private static final long CYCLE_NS_MAX = 25_000_000;
+  private static final long CYCLE_NANOS_MAX = 25_000_000;
   private static final long NS_PER_EFFORT = 2_000_000;
-  private static final long LOCAL_NS_MAX = 1_000_000;
+  private static final long LOCAL_NANOS_MAX = 1_000_000;
 
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -83,7 +83,7 @@ public final class ActiveExpiry {
                 if (!isPaused) {
                   long began = context.clock().nanos();
                   run(
-                      CYCLE_NS_MAX
+                      CYCLE_NANOS_MAX
                           + NS_PER_EFFORT * (context.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
                   context.telemetry().took("expire-cycle", context.clock().nanos() - began);
                 }
@@ -132,7 +132,7 @@ public final class ActiveExpiry {
     return CompletableFuture.supplyAsync(
         () -> {
           long capped = timeCapReached;
-          run(CYCLE_NS_MAX);
+          run(CYCLE_NANOS_MAX);
           return timeCapReached == capped;
         },
         task -> timers.after(0, task));
@@ -140,7 +140,7 @@ public final class ActiveExpiry {
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */
   // only the cron thread counts
-  public void run(long budgetNs) {
+  public void run(long budgetNanos) {
     if (isOn() && flags.expiresLocalKeys()) {
       expireLocalKeys();
     }
@@ -150,7 +150,7 @@ public final class ActiveExpiry {
     executor.localExpiries().clear();
     worker.readClock();
     long began = context.clock().nanos();
-    if (!removeUntil(began + budgetNs)) {
+    if (!removeUntil(began + budgetNanos)) {
       timeCapReached = timeCapReached + 1;
     }
     long elapsed = context.clock().nanos() - began;
@@ -162,7 +162,7 @@ public final class ActiveExpiry {
   /** Removes what clients have created on a replica, for a short time. */
   private void expireLocalKeys() {
     LocalExpiries local = executor.localExpiries();
-    long deadline = context.clock().nanos() + LOCAL_NS_MAX;
+    long deadline = context.clock().nanos() + LOCAL_NANOS_MAX;
     worker.readClock();
     for (DatabaseKey key; (key = local.next()) != null; ) {
       byte[] name = key.key().bytes();
@@ -244,7 +244,9 @@ public final class ActiveExpiry {
     }
     Step step =
         (partition, db) ->
-            partition.expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::signalExpired);
+            partition
+                .scanner()
+                .expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::signalExpired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 
@@ -256,11 +258,13 @@ public final class ActiveExpiry {
     }
     Step step =
         (partition, db) ->
-            partition.expireFieldsDue(
-                worker.nowMillis(),
-                FIELDS_PER_STEP,
-                entry,
-                hash -> db.sweepFields(hash, FIELDS_PER_STEP));
+            partition
+                .scanner()
+                .expireFieldsDue(
+                    worker.nowMillis(),
+                    FIELDS_PER_STEP,
+                    entry,
+                    hash -> db.sweepFields(hash, FIELDS_PER_STEP));
     return step(shard, database, step) >= FIELDS_PER_STEP;
   }
 

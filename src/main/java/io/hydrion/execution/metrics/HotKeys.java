@@ -114,8 +114,7 @@ public final class HotKeys {
   }
 
   private void stopIfDue() {
-    Tracking t = tracking;
-    if (t != null && active && t.options.millis > 0) {
+    if (tracking instanceof Tracking t && active && t.options.millis > 0) {
       long due = t.startMillis + t.options.millis;
       if (clock.millis() >= due) {
         end(t, due);
@@ -135,7 +134,7 @@ public final class HotKeys {
   }
 
   /** Charges a command to its keys, in equal parts. */
-  public void ran(CommandSpec command, Arguments arguments, long elapsedNs, long bytes) {
+  public void ran(CommandSpec command, Arguments arguments, long elapsedNanos, long bytes) {
     int[] keys = {0};
     command.keys(arguments, (i, flags) -> keys[0]++);
     if (keys[0] == 0) {
@@ -147,7 +146,7 @@ public final class HotKeys {
       if (t == null || !active) {
         return;
       }
-      t.nanos += elapsedNs;
+      t.nanos += elapsedNanos;
       t.bytes += bytes;
       int ratio = t.options.sampleRatio;
       if (ratio > 1 && random.nextInt(ratio) != 0) {
@@ -162,7 +161,7 @@ public final class HotKeys {
                   arguments.bytes(i),
                   arguments.offset(i),
                   arguments.length(i),
-                  elapsedNs / keys[0]);
+                  elapsedNanos / keys[0]);
             }
             if (t.options.net) {
               t.byBytes.add(

@@ -4,10 +4,10 @@ import java.util.Arrays;
 
 /**
  * Current metrics: rates over the last second and a half, and the highest memory use, from samples
- * that the cron takes every {@value #PERIOD_MS} ms. Thread-safe.
+ * that the cron takes every {@value #PERIOD_MILLIS} ms. Thread-safe.
  */
 public final class InstantaneousMetrics {
-  public static final int PERIOD_MS = 100;
+  public static final int PERIOD_MILLIS = 100;
   private static final int SAMPLES = 16;
 
   /** A counter and its rate. */
@@ -38,8 +38,8 @@ public final class InstantaneousMetrics {
   private final long startNanos;
   private long lastNanos;
   private long peakMemory;
-  private long exceededMs;
-  private long exceededNowMs;
+  private long exceededMillis;
+  private long exceededNowMillis;
 
   public InstantaneousMetrics(long nowNanos) {
     startNanos = nowNanos;
@@ -56,15 +56,15 @@ public final class InstantaneousMetrics {
       rates[i].last = counts[i];
     }
     next = (next + 1) % SAMPLES;
-    exceededNowMs = aboveMaxmemory ? exceededNowMs + (long) (seconds * 1000) : 0;
-    exceededMs += aboveMaxmemory ? (long) (seconds * 1000) : 0;
+    exceededNowMillis = aboveMaxmemory ? exceededNowMillis + (long) (seconds * 1000) : 0;
+    exceededMillis += aboveMaxmemory ? (long) (seconds * 1000) : 0;
   }
 
   public synchronized void reset() {
     for (Rate rate : rates) {
       Arrays.fill(rate.perSecond, 0);
     }
-    exceededMs = 0;
+    exceededMillis = 0;
   }
 
   public synchronized void recordMemory(long bytes) {
@@ -81,13 +81,13 @@ public final class InstantaneousMetrics {
   }
 
   /** The total time for which memory use has been above maxmemory, in ms. */
-  public synchronized long exceededMs() {
-    return exceededMs;
+  public synchronized long exceededMillis() {
+    return exceededMillis;
   }
 
   /** For how long memory use has now been above maxmemory, in ms; 0 when it is not. */
-  public synchronized long exceededNowMs() {
-    return exceededNowMs;
+  public synchronized long exceededNowMillis() {
+    return exceededNowMillis;
   }
 
   public long uptimeMillis(long nowNanos) {

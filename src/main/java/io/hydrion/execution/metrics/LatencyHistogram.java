@@ -9,10 +9,10 @@ import java.util.Arrays;
 public final class LatencyHistogram {
   private static final int PARTS_SHIFT = 5;
   private static final int PARTS = 1 << PARTS_SHIFT;
-  private static final long MAX_NS = 1_000_000_000;
+  private static final long MAX_NANOS = 1_000_000_000;
 
   /** How many buckets there are. */
-  static final int BUCKETS = bucket(MAX_NS) + 1;
+  static final int BUCKETS = bucket(MAX_NANOS) + 1;
 
   public static final LatencyHistogram EMPTY = new LatencyHistogram(new long[BUCKETS]);
 
@@ -30,13 +30,13 @@ public final class LatencyHistogram {
 
   /** The bucket of a latency. Each small value has a bucket of its own. */
   static int bucket(long ns) {
-    long value = Math.min(Math.max(ns, 1), MAX_NS);
+    long value = Math.min(Math.max(ns, 1), MAX_NANOS);
     int shift = Math.max(0, 63 - PARTS_SHIFT - Long.numberOfLeadingZeros(value));
     return (shift << PARTS_SHIFT) + (int) (value >>> shift);
   }
 
   /** The largest latency that a bucket counts, in nanoseconds. */
-  static long bucketMaxNs(int bucket) {
+  static long bucketMaxNanos(int bucket) {
     if (bucket < 2 * PARTS) {
       return bucket;
     }
@@ -58,13 +58,13 @@ public final class LatencyHistogram {
   }
 
   /** The given percentile of the latencies, in nanoseconds. */
-  public long percentileNs(double percent) {
+  public long percentileNanos(double percent) {
     long wanted = Math.max(1, (long) (Math.min(percent, 100) / 100 * total + 0.5));
     long seen = 0;
     for (int i = 0; i < counts.length; i++) {
       seen += counts[i];
       if (seen >= wanted) {
-        return bucketMaxNs(i);
+        return bucketMaxNanos(i);
       }
     }
     return 0;
@@ -84,7 +84,7 @@ public final class LatencyHistogram {
     int bucket = 0;
     for (long limit = 1024; given < total; limit *= 2) {
       long end = limit + limit / PARTS;
-      while (bucket < counts.length && bucketMaxNs(bucket) < end) {
+      while (bucket < counts.length && bucketMaxNanos(bucket) < end) {
         seen += counts[bucket++];
       }
       if (seen > given) {

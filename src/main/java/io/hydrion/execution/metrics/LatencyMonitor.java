@@ -31,8 +31,7 @@ public final class LatencyMonitor {
   public synchronized void add(String event, long seconds, long millis) {
     Events events = byEvent.computeIfAbsent(event, name -> new Events());
     events.max = Math.max(events.max, millis);
-    Sample last = events.samples.peekLast();
-    if (last != null && last.seconds() == seconds) {
+    if (events.samples.peekLast() instanceof Sample last && last.seconds() == seconds) {
       if (millis > last.millis()) {
         events.samples.removeLast();
         events.samples.addLast(new Sample(seconds, millis));

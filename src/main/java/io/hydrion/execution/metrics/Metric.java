@@ -107,7 +107,7 @@ public enum Metric implements MetricFamily {
   TRACKING_TOTAL_ITEMS(GAUGE, "Pairs of such a key and a client"),
   TRACKING_TOTAL_PREFIXES(GAUGE, "Prefixes whose changes are broadcast"),
   TRACKING_EVICTED_KEYS(COUNTER, "Keys invalidated because the tracking table was full"),
-  TRACKING_OVERFLOWS(COUNTER, "Caches of clients invalidated for lack of room to name the keys"),
+  TRACKING_OVERFLOWS(COUNTER, "Caches of clients invalidated for lack of memory to name the keys"),
   MIGRATE_CACHED_SOCKETS(GAUGE, "migrate_cached_sockets_total", Metric.UNUSED),
   ACTIVE_DEFRAG_HITS(GAUGE, "defrag_hits", "Blocks that were moved"),
   ACTIVE_DEFRAG_MISSES(GAUGE, "defrag_misses", "Blocks that stayed"),
@@ -132,7 +132,8 @@ public enum Metric implements MetricFamily {
   CLUSTER_REPLICAS_IN_SYNC(GAUGE, "Replicas of all shards that are in sync"),
   CLUSTER_QUORUM_TOLERANCE(GAUGE, "How many more voters may fail; negative without a majority"),
   CLUSTER_SHARD_TOLERANCE(GAUGE, "How many more nodes of the weakest shard may fail"),
-  CLUSTER_SET_ASIDE_FILES(GAUGE, "Files with data that this node has dropped, and others may lack"),
+  CLUSTER_QUARANTINE_FILES(
+      GAUGE, "Files with data that this node has dropped, and others may lack"),
   CLUSTER_PROBLEMS(GAUGE, "Problems that wait for an operator; CLUSTER INFO names them"),
   TOTAL_CONNECTIONS_RECEIVED(COUNTER, "connections_received_total", "Accepted connections"),
   TOTAL_COMMANDS_PROCESSED(COUNTER, "commands_processed_total", "Commands run"),

@@ -38,8 +38,8 @@ public final class Monitors {
   }
 
   public synchronized void add(Session session) {
-    if (!session.isMonitor()) {
-      session.setMonitor(true);
+    if (!session.modes().isMonitor) {
+      session.modes().isMonitor = true;
       sessions.add(session);
       onSwitch.accept(true);
     }
@@ -47,7 +47,7 @@ public final class Monitors {
 
   /** Removes a client. */
   public synchronized void remove(Session session) {
-    session.setMonitor(false);
+    session.modes().isMonitor = false;
     if (sessions.remove(session) && sessions.isEmpty()) {
       onSwitch.accept(false);
     }
@@ -76,7 +76,7 @@ public final class Monitors {
     String fraction = Long.toString(micros % 1_000_000 + 1_000_000);
     line.append(fraction, 1, fraction.length());
     line.append(" [").append(database).append(' ');
-    if (by.isUnixSocket()) {
+    if (by.addresses().isUnix()) {
       line.append("unix:");
     }
     line.append(by.address().isEmpty() ? "lua" : by.address()).append(']'); // scripts have none
@@ -97,7 +97,7 @@ public final class Monitors {
     }
     OwnedBytes bytes = OwnedBytes.wrap(Bytes.of(line.append("\r\n").toString()));
     for (Session session : sessions) {
-      messenger.deliver(session, bytes, session::isMonitor);
+      messenger.deliver(session, bytes, () -> session.modes().isMonitor);
     }
   }
 
@@ -109,7 +109,7 @@ public final class Monitors {
     return sum;
   }
 
-  /** Whether memory has room for the whole command: escaped, as a string and as bytes. */
+  /** Whether memory has space for the whole command: escaped, as a string and as bytes. */
   private static boolean fits(long bytes) {
     long escaped = bytes * 4;
     return bytes < LARGE || (escaped < Integer.MAX_VALUE / 2 && Heap.fits(escaped * 4));

@@ -66,11 +66,11 @@ public final class Telemetry {
 
   /** Records the duration of a command that was timed alone. */
   public void ran(
-      CommandSpec command, Arguments arguments, Session by, long nowMillis, long elapsedNs) {
+      CommandSpec command, Arguments arguments, Session by, long nowMillis, long elapsedNanos) {
     if (!command.has(CommandFlags.SKIP_SLOWLOG)) {
-      log(Kind.SLOW).add(arguments, by, nowMillis, elapsedNs / 1000);
+      log(Kind.SLOW).add(arguments, by, nowMillis, elapsedNanos / 1000);
     }
-    took(command.has(CommandFlags.FAST) ? "fast-command" : "command", elapsedNs);
+    took(command.has(CommandFlags.FAST) ? "fast-command" : "command", elapsedNanos);
   }
 
   /** Records the lengths of a command's request and reply, in bytes. */
@@ -88,9 +88,9 @@ public final class Telemetry {
   }
 
   /** Records the duration of an event of the latency monitor. */
-  public void took(String event, long elapsedNs) {
+  public void took(String event, long elapsedNanos) {
     long threshold = settings.get(LATENCY_MONITOR_THRESHOLD);
-    long millis = elapsedNs / 1_000_000;
+    long millis = elapsedNanos / 1_000_000;
     if (threshold > 0 && millis >= threshold) {
       latency.add(event, clock.millis() / 1000, millis);
     }

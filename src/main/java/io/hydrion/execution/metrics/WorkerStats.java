@@ -59,10 +59,10 @@ public final class WorkerStats {
   }
 
   /** Counts a cycle of the event loop that ran this many commands. */
-  public void cycled(long elapsedNs, long ran) {
+  public void cycled(long elapsedNanos, long ran) {
     cycles++;
-    cycleNanos += elapsedNs;
-    cycleNanosMax = Math.max(cycleNanosMax, elapsedNs);
+    cycleNanos += elapsedNanos;
+    cycleNanosMax = Math.max(cycleNanosMax, elapsedNanos);
     cycleCommandsMax = Math.max(cycleCommandsMax, ran);
   }
 
@@ -93,22 +93,22 @@ public final class WorkerStats {
   }
 
   /** Counts the end of a call that was counted when its client blocked. */
-  public void served(int command, long elapsedNs, boolean track) {
-    called(command, elapsedNs, 1, track);
+  public void served(int command, long elapsedNanos, boolean track) {
+    called(command, elapsedNanos, 1, track);
     calls[command]--;
   }
 
   /** Counts {@code times} calls of a command, with their total time. */
-  public void called(int command, long elapsedNs, int times, boolean track) {
+  public void called(int command, long elapsedNanos, int times, boolean track) {
     calls[command] += times;
-    nanos[command] += elapsedNs;
+    nanos[command] += elapsedNanos;
     if (track) {
       long[] buckets = latencies[command];
       if (buckets == null) {
         buckets = new long[LatencyHistogram.BUCKETS];
         latencies[command] = buckets;
       }
-      buckets[LatencyHistogram.bucket(elapsedNs / times)] += times;
+      buckets[LatencyHistogram.bucket(elapsedNanos / times)] += times;
     }
   }
 }

@@ -83,7 +83,7 @@ public final class ParallelBatch {
   }
 
   /**
-   * Adds a command if it writes to a single shard, and there is room; otherwise returns false.
+   * Adds a command if it writes to a single shard, and there is space; otherwise returns false.
    *
    * @param a holds the command as it was received
    */

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
+import io.hydrion.execution.Databases;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
@@ -208,8 +209,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (passesOn) { // the primary's writers do, or this heap would be the more fragmented one
       executor.assistReclaim(worker, len);
     }
-    String misuse = session.decoder().error();
-    if (misuse != null) {
+    if (session.decoder().error() instanceof String misuse) {
       throw new IOException("the primary has sent what is no command: " + misuse);
     }
     if (session.isClosing()) {
@@ -265,12 +265,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
       if (kept + (long) more > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
           || wanted > Integer.MAX_VALUE - 128) {
-        throw new IOException("no room for a command of the primary");
+        throw new IOException("no memory for a command of the primary");
       }
       byte[] larger = BufferPool.tryTake((int) wanted);
-
       if (larger == null) {
-        throw new IOException("no room for a command of the primary");
+        throw new IOException("no memory for a command of the primary");
       }
       target = larger;
     }
@@ -381,7 +380,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
           before.run();
           Database db = worker.request().db();
           for (int i = 0; i < keyspace.databases(); i++) {
-            db.swap(i, keyspace.stores().capacity() + i);
+            Databases.swap(db, i, keyspace.stores().capacity() + i);
           }
           keyspace.stores().adoptLoaded();
         });

@@ -65,7 +65,6 @@ public final class AdmissionControl {
   public AdmissionControl(
       Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
     this.logins = logins;
-
     this.settings = settings;
     this.users = users;
     this.sessions = sessions;

@@ -27,8 +27,9 @@ public final class BufferStats {
   private long replyPeakMillis;
 
   /** Records how many bytes of replies one read has produced. */
-  public void recordReplies(long bytes, long nowMillis, long peakResetMs) {
-    if (bytes >= replyPeak || (peakResetMs >= 0 && nowMillis - replyPeakMillis > peakResetMs)) {
+  public void recordReplies(long bytes, long nowMillis, long peakResetMillis) {
+    if (bytes >= replyPeak
+        || (peakResetMillis >= 0 && nowMillis - replyPeakMillis > peakResetMillis)) {
       replyPeak = bytes;
       replyPeakMillis = nowMillis;
     }
@@ -37,9 +38,9 @@ public final class BufferStats {
   /**
    * The most bytes of replies that one read has produced recently.
    *
-   * @param peakResetMs after how many milliseconds the peak is forgotten; negative: never
+   * @param peakResetMillis after how many milliseconds the peak is forgotten; negative: never
    */
-  public long replyPeak(long nowMillis, long peakResetMs) {
-    return peakResetMs >= 0 && nowMillis - replyPeakMillis > peakResetMs ? 0 : replyPeak;
+  public long replyPeak(long nowMillis, long peakResetMillis) {
+    return peakResetMillis >= 0 && nowMillis - replyPeakMillis > peakResetMillis ? 0 : replyPeak;
   }
 }

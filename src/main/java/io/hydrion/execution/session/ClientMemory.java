@@ -161,7 +161,8 @@ public final class ClientMemory {
       return;
     }
     long now = total.get();
-    boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
+    boolean mayHelp =
+        now > exhaustedUpTo || (!session.modes().isNoEvict && session.heldBytes.get() > 0);
     if (excess(0) > 0 || (mayHelp && now > wantedLimit())) {
       closeLargest();
     } else if (before - now >= WorkMemory.LARGE_BYTES) {
@@ -247,7 +248,6 @@ public final class ClientMemory {
 
   /** Recomputes what all clients hold, and closes those that have not logged in in time. */
   public void updateAll() {
-
     int seconds = settings.get(AUTH_TIMEOUT);
     if (seconds > 0) {
       logins.closeOverdue(seconds * 1000L);
@@ -289,15 +289,13 @@ public final class ClientMemory {
             + session.namesBytes()
             + session.cluster().heldBytes()
             + session.output().chargedBytes();
-    PendingLogins.Login login = session.pendingLogin();
-    if (login != null) {
+    if (session.pendingLogin() instanceof PendingLogins.Login login) {
       login.hold(bytes);
       return;
     }
     if (session.heldBytes.get() == GONE) {
       return;
     }
-
     long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
       if (session.heldBytes.compareAndSet(old, bytes)) {
@@ -331,7 +329,8 @@ public final class ClientMemory {
     // Redis's limit does not know of users.
     evict(
         total.get() - wanted,
-        each -> each.isNoEvict() || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
+        each ->
+            each.modes().isNoEvict || each.peer() != Session.Peer.CLIENT ? 0 : each.heldBytes.get(),
         each -> "");
     // A reply keeps a deleted value alive. So do the log, snapshots and the backlog, within their
     // own limits.

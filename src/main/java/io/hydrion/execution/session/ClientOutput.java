@@ -98,11 +98,6 @@ public interface ClientOutput {
     sent.run();
   }
 
-  /** Runs a task when what has been sent so far has left, or has failed to. */
-  default void whenSent(Runnable task) {
-    execute(task);
-  }
-
   /**
    * Closes the connection; if {@code gently}, after everything sent before has been transmitted.
    */

@@ -76,7 +76,7 @@ public final class OutputBufferLimiter {
     if (session.peer() == Session.Peer.REPLICA) {
       return limits.replica();
     }
-    return session.subscriptions().isSubscribed() || session.isMonitor()
+    return session.subscriptions().isSubscribed() || session.modes().isMonitor
         ? limits.pubsub()
         : limits.normal();
   }

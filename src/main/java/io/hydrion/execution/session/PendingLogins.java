@@ -28,7 +28,7 @@ public final class PendingLogins {
   /** More than a login needs. */
   private static final int LARGE_BYTES = 64 * 1024;
 
-  /** A read of this size has room for a login. */
+  /** A read of this size has space for a login. */
   private static final int SHORT_READ_BYTES = 1024;
 
   /** What a connection holds while it logs in with short reads. */
@@ -128,7 +128,7 @@ public final class PendingLogins {
     closed = 0;
   }
 
-  /** Whether there is room for what one of them may make us build from a read of this size. */
+  /** Whether there is space for what one of them may make us build from a read of this size. */
   public boolean mayRead(int bytes) {
     return total <= (bytes <= SHORT_READ_BYTES ? 4 * share : share + share / 2);
   }

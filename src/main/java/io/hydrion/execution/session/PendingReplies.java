@@ -105,7 +105,7 @@ public final class PendingReplies {
     return isTorn;
   }
 
-  /** Returns the replies with an error in place of each that has waited in vain. */
+  /** Returns the replies with an error in place of each whose wait has timed out. */
   public byte[] refuse(byte[] replies) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int at = 0;

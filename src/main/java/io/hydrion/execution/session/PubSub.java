@@ -170,8 +170,7 @@ public final class PubSub {
     for (Session session : List.copyOf(sessions.keySet())) {
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
-      Subscription last = detach(session, Kind.SHARD_CHANNEL, new ByteKey(name));
-      if (last != null) {
+      if (detach(session, Kind.SHARD_CHANNEL, new ByteKey(name)) instanceof Subscription last) {
         confirm(session, Kind.SHARD_CHANNEL, Kind.SHARD_CHANNEL.unsubscribed, name, out);
         session
             .output()
@@ -262,8 +261,7 @@ public final class PubSub {
     if (!relays.isEmpty()) {
       Encoded encoded = new Encoded(Kind.CHANNEL, null, channel, message);
       for (Session node : relays) {
-        OwnedBytes push = encoded.bytesOrClose(node, true);
-        if (push != null) {
+        if (encoded.bytesOrClose(node, true) instanceof OwnedBytes push) {
           node.output().send(push, () -> true);
         }
       }
@@ -324,8 +322,7 @@ public final class PubSub {
       Session session = entry.getKey();
       if (audience.test(session)
           && (message.kind == Kind.SHARD_CHANNEL || session.mayHear(message.channel))) {
-        OwnedBytes bytes = message.bytesOrClose(session, session.isResp3());
-        if (bytes != null) {
+        if (message.bytesOrClose(session, session.isResp3()) instanceof OwnedBytes bytes) {
           messenger.deliver(session, bytes, entry.getValue());
         }
         receivers++;
@@ -359,7 +356,7 @@ public final class PubSub {
         boolean isLarge = message.remaining() >= BufferPool.POOLED_MIN;
         return bytes(resp3, isLarge && receiver.output().takesPooled()).retain();
       } catch (ReplyTooLargeException e) {
-        LOG.warn("Closing client {}: no room for a message to it", receiver.address());
+        LOG.warn("Closing client {}: no memory for a message to it", receiver.address());
         receiver.cutOff();
         receiver.output().close(true);
         return null;

@@ -75,11 +75,9 @@ public final class Session implements LogTags.Source {
   private final SubscriptionState subscriptions = new SubscriptionState(this);
   private final WatchState watched = new WatchState();
   private final ClientLabels labels = new ClientLabels();
-  private final String address;
+  private final ClientModes modes = new ClientModes();
+  private final SessionAddresses addresses;
   private final @Nullable InetAddress ip;
-  private final String localAddress;
-  private final boolean local;
-  private final boolean unixSocket;
   private final long createdMillis;
 
   private volatile int restrictions;
@@ -91,14 +89,10 @@ public final class Session implements LogTags.Source {
   private volatile @Nullable User account;
 
   private volatile long lastActiveMillis;
-  private volatile boolean noEvict;
-  private volatile boolean noTouch;
-  private volatile boolean importSource;
 
   /** See {@link ClientMemory#setRestoring}. */
   volatile boolean isRestoring;
 
-  private volatile boolean monitor;
   private volatile Peer peer = Peer.CLIENT;
   private volatile @Nullable CommandSpec lastCommand;
 
@@ -141,26 +135,21 @@ public final class Session implements LogTags.Source {
    */
   private volatile @Nullable Thread backgroundThread;
 
-  /**
-   * @param local whether the client is on this machine
-   */
-  public Session(
-      long id,
-      ClientOutput output,
-      String address,
-      String localAddress,
-      boolean local,
-      boolean unixSocket,
-      long nowMillis) {
+  public Session(long id, ClientOutput output, SessionAddresses addresses, long nowMillis) {
     this.id = id;
     this.output = output;
-    this.address = address;
-    ip = unixSocket ? null : Addresses.ip(address);
-    this.localAddress = localAddress;
-    this.local = local;
-    this.unixSocket = unixSocket;
+    this.addresses = addresses;
+    ip = addresses.isUnix() ? null : Addresses.ip(addresses.remote());
     createdMillis = nowMillis;
     lastActiveMillis = nowMillis;
+  }
+
+  public SessionAddresses addresses() {
+    return addresses;
+  }
+
+  public ClientModes modes() {
+    return modes;
   }
 
   public ClusterState cluster() {
@@ -212,7 +201,7 @@ public final class Session implements LogTags.Source {
 
   /** The client's address as {@code ip:port}, or {@code path:0}. */
   public String address() {
-    return address;
+    return addresses.remote();
   }
 
   /** The client's IP address; null if it does not come through TCP. */
@@ -222,25 +211,13 @@ public final class Session implements LogTags.Source {
 
   /** Whether the client has no socket, like one of the embedding application. */
   public boolean isInProcess() {
-    return ip == null && !unixSocket;
+    return ip == null && !addresses.isUnix();
   }
 
   /** The client as logs name it. */
   @Override
   public Actor actor() {
-    return new Actor(id, address, ip, isAuthenticated() ? user() : null, requestIds);
-  }
-
-  public String localAddress() {
-    return localAddress;
-  }
-
-  public boolean isLocal() {
-    return local;
-  }
-
-  public boolean isUnixSocket() {
-    return unixSocket;
+    return new Actor(id, address(), ip, isAuthenticated() ? user() : null, requestIds);
   }
 
   public long createdMillis() {
@@ -270,7 +247,7 @@ public final class Session implements LogTags.Source {
   }
 
   /**
-   * Its user and its address, by which clients take turns in a {@link io.hydrion.util.FairQueue}.
+   * Its user and its address, by which clients are queued in a {@link io.hydrion.util.FairQueue}.
    */
   public List<String> flow() {
     return List.of(user(), String.valueOf(ip()));
@@ -306,8 +283,7 @@ public final class Session implements LogTags.Source {
 
   /** Frees the client from the limits of those that have not logged in. */
   public void endPendingLogin() {
-    PendingLogins.Login login = pendingLogin;
-    if (login != null) {
+    if (pendingLogin instanceof PendingLogins.Login login) {
       pendingLogin = null;
       login.end();
     }
@@ -403,14 +379,6 @@ public final class Session implements LogTags.Source {
     lastActiveMillis = nowMillis;
   }
 
-  public boolean isNoEvict() {
-    return noEvict;
-  }
-
-  public void setNoEvict(boolean value) {
-    noEvict = value;
-  }
-
   /** Applies proto-max-bulk-len. A payload for RESTORE is longer than its value. */
   public void limitBulkLength(long bytes) {
     decoder.setBulkLengthMax(isRestoring ? Integer.MAX_VALUE : bytes);
@@ -421,15 +389,6 @@ public final class Session implements LogTags.Source {
     return isRestoring;
   }
 
-  /** Whether the client copies keys from another server (CLIENT IMPORT-SOURCE). */
-  public boolean isImportSource() {
-    return importSource;
-  }
-
-  public void setImportSource(boolean value) {
-    importSource = value;
-  }
-
   /** Whether the client has been redirected here for a slot that is still being moved. */
   public boolean isAsking() {
     return (restrictions & ASKING) != 0;
@@ -437,22 +396,6 @@ public final class Session implements LogTags.Source {
 
   public void setAsking(boolean value) {
     restrict(ASKING, value);
-  }
-
-  public boolean isNoTouch() {
-    return noTouch;
-  }
-
-  public void setNoTouch(boolean value) {
-    noTouch = value;
-  }
-
-  public boolean isMonitor() {
-    return monitor;
-  }
-
-  public void setMonitor(boolean value) {
-    monitor = value;
   }
 
   public Peer peer() {
@@ -486,9 +429,7 @@ public final class Session implements LogTags.Source {
         && halt == Halt.NONE
         && database == 0
         && !resp3
-        && !monitor
-        && !noEvict
-        && !noTouch
+        && modes.isPristine()
         && cluster.isPristine()
         && peer == Peer.CLIENT
         && watched.watchedKeys() == 0
@@ -533,7 +474,7 @@ public final class Session implements LogTags.Source {
   }
 
   /** Counts a watched key or a subscription that has been added or removed. */
-  synchronized void countName(ByteKey name, boolean isNew) {
+  public synchronized void countName(ByteKey name, boolean isNew) {
     int bytes = NAME_BYTES + name.bytes().length;
     namesBytes += isNew ? bytes : -bytes;
   }

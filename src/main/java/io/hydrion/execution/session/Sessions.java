@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** The connected clients. Thread-safe. */
 public final class Sessions {
   /** After how many milliseconds a client's peak reply size is forgotten, unless a test sets it. */
-  public static final long REPLY_PEAK_RESET_MS = 5000;
+  public static final long REPLY_PEAK_RESET_MILLIS = 5000;
 
   private final Map<Long, Session> byId = new ConcurrentHashMap<>();
 
@@ -31,7 +31,7 @@ public final class Sessions {
   private final AtomicLong overLimitPerIp = new AtomicLong();
   private final AtomicLong closedForInput = new AtomicLong();
   private final AtomicLong closedForOutput = new AtomicLong();
-  private volatile long replyPeakResetMs = REPLY_PEAK_RESET_MS;
+  private volatile long replyPeakResetMillis = REPLY_PEAK_RESET_MILLIS;
   private volatile boolean isReplyBufferResizing = true;
 
   public long nextId() {
@@ -172,7 +172,8 @@ public final class Sessions {
     return byId.values().stream()
         .anyMatch(
             session ->
-                session.address().equals(address) && session.localAddress().equals(localAddress));
+                session.address().equals(address)
+                    && session.addresses().local().equals(localAddress));
   }
 
   /** All clients, oldest first. */
@@ -181,12 +182,12 @@ public final class Sessions {
   }
 
   /** After how many milliseconds a client's peak reply size is forgotten; negative: never. */
-  public long replyPeakResetMs() {
-    return replyPeakResetMs;
+  public long replyPeakResetMillis() {
+    return replyPeakResetMillis;
   }
 
-  public void setReplyPeakResetMs(long value) {
-    replyPeakResetMs = value;
+  public void setReplyPeakResetMillis(long value) {
+    replyPeakResetMillis = value;
   }
 
   /** Whether reply buffers adapt to each client's needs. */

@@ -6,9 +6,9 @@ import java.util.List;
 
 /** The keys that a client watches. Part of a {@link Session}. */
 public final class WatchState {
-  final List<Watch> watches = new ArrayList<>();
+  public final List<Watch> watches = new ArrayList<>();
 
-  volatile int watchedCount;
+  public volatile int watchedCount;
 
   /** A watched key has changed: EXEC will fail. Set by the thread that changed the key. */
   private volatile boolean dirty;
@@ -30,5 +30,23 @@ public final class WatchState {
 
   public int watchedKeys() {
     return watchedCount;
+  }
+
+  /** One client's watch on one key. */
+  public static final class Watch {
+    public final Session session;
+    public final DatabaseKey key;
+
+    /**
+     * Whether the key had already expired when the watch began, but its record still existed:
+     * removing it is then no change. Guarded by the lock of the key's shard.
+     */
+    public boolean expired;
+
+    public Watch(Session session, DatabaseKey key, boolean expired) {
+      this.session = session;
+      this.key = key;
+      this.expired = expired;
+    }
   }
 }

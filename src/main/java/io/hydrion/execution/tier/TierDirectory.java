@@ -198,8 +198,7 @@ public final class TierDirectory implements AutoCloseable {
 
   /** Goes on in new files if the engine will never take a write again. */
   synchronized void overlayIfBroken() {
-    Stores.Tier open = tier;
-    if (open != null && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
+    if (tier instanceof Stores.Tier open && overlays < OVERLAYS_MAX && open.disk().isBroken()) {
       try {
         Path files = lockDirectory().resolve(DATA).resolve("overlay-" + (overlays + 1));
         FileDisk.deleteTree(files);

@@ -124,7 +124,7 @@ public final class Tiering implements AutoCloseable {
         });
   }
 
-  /** Halts a client until some keys are in memory, and its store has room. */
+  /** Halts a client until some keys are in memory, and its store has space. */
   public void postpone(Session session, List<StoreRules.Wanted> keys) {
     NamedStore store = stores.of(session.database());
     session.hasWaitedForDisk = true;
@@ -168,7 +168,7 @@ public final class Tiering implements AutoCloseable {
     }
   }
 
-  /** Moves values to disk, at its pace, until event loops have some room to spare. */
+  /** Moves values to disk, at its pace, until event loops have some space to spare. */
   private void demote(NamedStore store) {
     long target = store.memoryTarget();
     // Only what is too much now: others may add more as fast as this takes it away.
@@ -338,7 +338,7 @@ public final class Tiering implements AutoCloseable {
       disk.compact();
     } catch (IOException e) {
       throw new TierException("cannot be compacted: " + OsErrors.text(e), e);
-    } finally { // it is in vain while a snapshot holds the garbage
+    } finally { // it has no effect while a snapshot holds the garbage
       nextCompactionNanos = began + COMPACTION_PARTS * (System.nanoTime() - began);
     }
   }

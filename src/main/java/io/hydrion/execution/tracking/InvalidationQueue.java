@@ -114,7 +114,7 @@ final class InvalidationQueue {
     wakeBy(afterCommand);
   }
 
-  /** Counts an entry. Without room for it, one message that invalidates all replaces the queue. */
+  /** Counts an entry. Without space for it, one message that invalidates all replaces the queue. */
   private boolean reserve(int keyBytes) {
     if (isClosed || hasOverflowed) {
       return false;

@@ -3,6 +3,10 @@ package io.hydrion.execution.tracking;
 import static io.hydrion.config.Directives.TRACKING_TABLE_MAX_KEYS;
 
 import io.hydrion.config.Settings;
+import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.KeyChange;
+import io.hydrion.execution.change.KeyListener;
+import io.hydrion.execution.change.KeyListeners;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.tracking.Tracker.Mode;
 import io.hydrion.execution.tracking.Tracker.Options;
@@ -24,7 +28,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /** Knows which clients may have cached which keys, and tells them of changes. Thread-safe. */
-public final class Tracking {
+public final class Tracking implements KeyListener {
   /*
    * A read is recorded, and a change reported, under the lock of the key's shard. So each change
    * either precedes the read or finds its client. A read that another node runs is recorded before
@@ -43,6 +47,7 @@ public final class Tracking {
   private final Settings settings;
   private final MemoryBudget budget;
   private final Scheduler timers;
+  private final KeyListeners listeners;
 
   /** The clients that have tracking on, by ID. */
   private final Map<Long, Tracker> trackers = new ConcurrentHashMap<>();
@@ -58,7 +63,9 @@ public final class Tracking {
   // Guarded by this.
   private boolean isTicking;
 
-  public Tracking(Settings settings, MemoryBudget budget, Scheduler timers) {
+  public Tracking(
+      Settings settings, MemoryBudget budget, Scheduler timers, KeyListeners listeners) {
+    this.listeners = listeners;
     this.settings = settings;
     this.budget = budget;
     this.timers = timers;
@@ -84,7 +91,10 @@ public final class Tracking {
     }
     tracker.setOptions(options);
     trackers.put(session.id(), tracker);
-    isActive = true;
+    if (!isActive) {
+      listeners.add(this);
+      isActive = true;
+    }
     if (!isTicking) {
       isTicking = true;
       tick(0);
@@ -122,6 +132,7 @@ public final class Tracking {
       tracker.setOptions(Options.OFF);
       if (trackers.isEmpty()) {
         isActive = false;
+        listeners.remove(this);
         table.clear();
       }
     }
@@ -224,9 +235,26 @@ public final class Tracking {
 
   // ---- changes
 
-  /** Reports that the key with the name in a range of bytes has changed. */
-  public void invalidate(int database, byte[] a, int off, int len, Cause cause) {
-    byte[] key = name(a, off, len);
+  @Override
+  public void keyChanged(KeyChange change, ChangeOrigin origin) {
+    long writer = change.reason().isRequested() ? Tracker.writerId(origin.client()) : 0;
+    boolean isOnlyHere = change.reason() == KeyChange.Reason.SLOT_MOVE;
+    invalidate(change.database(), change.key().bytes(), cause(origin, isOnlyHere, writer));
+  }
+
+  @Override
+  public void keysReplaced(Replacement why, ChangeOrigin origin) {
+    invalidateAll(cause(origin, why == Replacement.FULL_SYNC, 0));
+  }
+
+  /** Invalidations leave before the writer's reply: both clients may be in one application. */
+  private static Cause cause(ChangeOrigin origin, boolean isOnlyHere, long writer) {
+    Cause.Kind kind = isOnlyHere || origin.isReplaying() ? Cause.Kind.COPY : Cause.Kind.LOCAL;
+    return new Cause(kind, writer, sending -> origin.beforeReply(sending::start));
+  }
+
+  private void invalidate(int database, byte[] changed, Cause cause) {
+    byte[] key = changed.length <= NAME_MAX ? changed : name(changed, 0, changed.length);
     tellReaders(database, key, cause);
     prefixes.forEachMatch(
         key,
@@ -288,7 +316,7 @@ public final class Tracking {
     if (Invalidation.Relayed.read(push) instanceof Invalidation.Relayed message) {
       List<Cause.Sending> afterAll = new ArrayList<>();
       Cause cause = new Cause(Cause.Kind.REMOTE, message.writer(), afterAll::add);
-      message.keys().forEach(key -> invalidate(message.database(), key, 0, key.length, cause));
+      message.keys().forEach(key -> invalidate(message.database(), key, cause));
       afterAll.forEach(Cause.Sending::start);
     } else {
       invalidateAll(Cause.of(Cause.Kind.REMOTE));
@@ -369,7 +397,7 @@ public final class Tracking {
     return evictedKeys.get();
   }
 
-  /** How often a client has been told to drop all keys because there was no room to name them. */
+  /** How often a client has been told to drop all keys because there was no memory to name them. */
   public long overflows() {
     return queues.overflows.get();
   }

@@ -97,8 +97,7 @@ final class TrackingTable {
     Stripe stripe = stripes[slot(key) % STRIPES];
     ByteKey name = new ByteKey(key);
     synchronized (stripe) {
-      LongSet clients = stripe.readers.get(name);
-      if (clients != null) {
+      if (stripe.readers.get(name) instanceof LongSet clients) {
         int before = clients.size();
         clients.removeIf(test);
         countItems(stripe, clients.size() - before);

@@ -50,7 +50,7 @@ public sealed interface Json permits FlatJson, LongJson {
 
   void writeTo(Sink out);
 
-  /** Its text in one array, which the caller has made sure there is room for. */
+  /** Its text in one array, which the caller has made sure there is space for. */
   default byte[] toBytes() {
     byte[] text = new byte[length()];
     writeTo(ByteBuffer.wrap(text)::put);

@@ -14,17 +14,17 @@ public final class JsonBudget {
 
   /** Is asked whenever the memory that is held has grown much. */
   @FunctionalInterface
-  public interface Room {
+  public interface MemoryLimit {
     /** Throws unless these bytes fit, of which {@code newBytes} are yet to be allocated. */
     void require(long heldBytes, long newBytes);
   }
 
-  private final Room memoryCheck;
+  private final MemoryLimit memoryCheck;
   private long steps;
   private long heldBytes;
   private long checkedBytes;
 
-  public JsonBudget(boolean limitsSteps, Room memoryCheck) {
+  public JsonBudget(boolean limitsSteps, MemoryLimit memoryCheck) {
     this.memoryCheck = memoryCheck;
     steps = limitsSteps ? STEPS_FREE : Long.MAX_VALUE / 2;
   }

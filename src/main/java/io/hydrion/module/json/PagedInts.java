@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** A growing list of numbers that needs no room in one piece, and is never copied as a whole. */
+/** A growing list of numbers that needs no memory in one piece, and is never copied as a whole. */
 public final class PagedInts {
   private static final int PAGE = 4096;
   private static final int FIRST_PAGE = 8;

@@ -5,7 +5,7 @@ import java.io.Reader;
 
 /**
  * Passes JSON text on, but cuts a long string into several. Jackson collects a whole string with
- * two bytes a character, for which a full server would have no room when it starts again.
+ * two bytes a character, for which a full server would have no memory when it starts again.
  */
 final class StringCutter extends Reader {
   /** The characters of a part. No valid name has that many, even if all of it is escaped. */

@@ -105,14 +105,14 @@ public final class BloomValue extends ScalableFilter {
    * @param expansion the ratio of the capacities of successive sub-filters; 0 only if not scaling
    */
   public static BloomValue create(
-      long capacity, double errorRate, boolean isScaling, int expansion, Allowance allowance) {
+      long capacity, double errorRate, boolean isScaling, int expansion, Quota quota) {
     BloomValue filter = new BloomValue(isScaling, expansion);
-    filter.grow(Shape.optimal(capacity, isScaling ? errorRate / 2 : errorRate), allowance);
+    filter.grow(Shape.optimal(capacity, isScaling ? errorRate / 2 : errorRate), quota);
     return filter;
   }
 
-  private void grow(Shape shape, Allowance allowance) {
-    append(shape, PagedBytes.allocate(shape.length(), bytes(), allowance), 0);
+  private void grow(Shape shape, Quota quota) {
+    append(shape, PagedBytes.allocate(shape.length(), bytes(), quota), 0);
   }
 
   private void append(Shape shape, PagedBytes bitmap, long size) {
@@ -121,15 +121,15 @@ public final class BloomValue extends ScalableFilter {
   }
 
   @Override
-  public boolean mayContain(byte[] a, int off, int len, Allowance allowance) {
+  public boolean mayContain(byte[] a, int off, int len, Quota quota) {
     long hash = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, MurmurHash2.FACTOR_64);
-    return mayContain(hash, MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash), allowance);
+    return mayContain(hash, MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash), quota);
   }
 
-  private boolean mayContain(long hash, long stride, Allowance allowance) {
+  private boolean mayContain(long hash, long stride, Quota quota) {
     for (int i = layers.size() - 1; i >= 0; i--) {
       int matches = layers.get(i).matches(hash, stride);
-      allowance.spend(matches + 1L);
+      quota.spend(matches + 1L);
       if (matches == shape(i).hashes) {
         return true;
       }
@@ -138,10 +138,10 @@ public final class BloomValue extends ScalableFilter {
   }
 
   /** Adds an item unless it seems to be there. Nothing has changed if this throws. */
-  public Addition add(byte[] a, int off, int len, Allowance allowance) {
+  public Addition add(byte[] a, int off, int len, Quota quota) {
     long hash = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, MurmurHash2.FACTOR_64);
     long stride = MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, hash);
-    if (mayContain(hash, stride, allowance)) {
+    if (mayContain(hash, stride, quota)) {
       return Addition.PRESENT;
     }
     Shape last = layers.getLast().shape;
@@ -149,10 +149,10 @@ public final class BloomValue extends ScalableFilter {
       if (!isScaling || last.errorRate / 2 == 0 || layers.size() == HALVINGS_MAX) {
         return Addition.FULL;
       }
-      grow(Shape.optimal(product(last.capacity, expansion), last.errorRate / 2), allowance);
+      grow(Shape.optimal(product(last.capacity, expansion), last.errorRate / 2), quota);
     }
     layers.getLast().add(hash, stride);
-    allowance.charge(last.hashes);
+    quota.charge(last.hashes);
     return Addition.ADDED;
   }
 
@@ -223,7 +223,7 @@ public final class BloomValue extends ScalableFilter {
 
   private static BloomValue load(ModuleInput in, long bytesMax) throws IOException {
     check(in.version() == TYPE.version(), "encoding version");
-    Allowance allowance = Allowance.ofBytes(bytesMax);
+    Quota quota = Quota.ofBytes(bytesMax);
     long size = in.unsigned();
     int count = within(in.unsigned(), 1, HALVINGS_MAX, "number of sub-filters");
     BloomValue filter = withOptions(in.unsigned(), in.unsigned());
@@ -232,7 +232,7 @@ public final class BloomValue extends ScalableFilter {
       shape.validate();
       check(in.unsigned() == 0, "size");
       filter.append(
-          shape, PagedBytes.load(in, shape.length(), filter.bytes(), allowance), in.unsigned());
+          shape, PagedBytes.load(in, shape.length(), filter.bytes(), quota), in.unsigned());
     }
     check(size == filter.size(), "number of items");
     return filter;
@@ -257,7 +257,7 @@ public final class BloomValue extends ScalableFilter {
    *
    * @throws IOException when that is invalid
    */
-  public static BloomValue ofHeader(ByteBuffer in, Allowance allowance) throws IOException {
+  public static BloomValue ofHeader(ByteBuffer in, Quota quota) throws IOException {
     check(in.order(ByteOrder.LITTLE_ENDIAN).remaining() >= HEADER_BYTES, "length");
     long size = in.getLong();
     Shape[] shapes = new Shape[within(in.getInt(), 1, HALVINGS_MAX, "number of sub-filters")];
@@ -278,7 +278,7 @@ public final class BloomValue extends ScalableFilter {
       heapBytes += PagedBytes.heapBytes(length);
     }
     check(size == Arrays.stream(sizes).sum(), "number of items");
-    return allowance.allocate(
+    return quota.allocate(
         0,
         heapBytes,
         () -> {

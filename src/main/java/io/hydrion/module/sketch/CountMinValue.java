@@ -29,9 +29,8 @@ public final class CountMinValue extends Sketch {
     this.counters = counters;
   }
 
-  public static CountMinValue create(long width, long depth, Allowance allowance) {
-    return new CountMinValue(
-        width, depth, 0, PagedBytes.allocate(length(width, depth), 0, allowance));
+  public static CountMinValue create(long width, long depth, Quota quota) {
+    return new CountMinValue(width, depth, 0, PagedBytes.allocate(length(width, depth), 0, quota));
   }
 
   private static long length(long width, long depth) {
@@ -145,6 +144,6 @@ public final class CountMinValue extends Sketch {
         width,
         depth,
         in.unsigned(),
-        PagedBytes.load(in, length(width, depth), 0, Allowance.ofBytes(bytesMax)));
+        PagedBytes.load(in, length(width, depth), 0, Quota.ofBytes(bytesMax)));
   }
 }

@@ -29,7 +29,7 @@ public final class CuckooValue extends ScalableFilter {
   private static final int TABLES_MAX = 65_535;
   private static final int HEADER_BYTES = 38;
 
-  /** How many slots a compaction may search for room, besides one for each slot of the filter. */
+  /** How many slots a compaction may search for space, besides one for each slot of the filter. */
   private static final long COMPACTION_STEPS = 1 << 27;
 
   private final class Table extends CuckooTable {
@@ -104,11 +104,11 @@ public final class CuckooValue extends ScalableFilter {
    *     two; 0: it does not grow
    */
   public static CuckooValue create(
-      long capacity, int bucketSize, int kicksMax, int expansion, Allowance allowance) {
+      long capacity, int bucketSize, int kicksMax, int expansion, Quota quota) {
     long buckets = HashCommon.nextPowerOfTwo(Math.max(2, capacity / bucketSize));
     int ratio = expansion == 0 ? 0 : HashCommon.nextPowerOfTwo(expansion);
     CuckooValue filter = new CuckooValue(buckets, bucketSize, kicksMax, ratio);
-    filter.append(PagedBytes.allocate(filter.nextLength(), 0, allowance));
+    filter.append(PagedBytes.allocate(filter.nextLength(), 0, quota));
     return filter;
   }
 
@@ -124,8 +124,8 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /** Hashes an item, and pays for looking at its buckets. */
-  private long hash(byte[] a, int off, int len, Allowance allowance) {
-    allowance.spend(2L * bucketSize * tables.size());
+  private long hash(byte[] a, int off, int len, Quota quota) {
+    quota.spend(2L * bucketSize * tables.size());
     return MurmurHash2.hash64(ByteBuffer.wrap(a), off, len, 0);
   }
 
@@ -134,8 +134,8 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   @Override
-  public boolean mayContain(byte[] a, int off, int len, Allowance allowance) {
-    long hash = hash(a, off, len, allowance);
+  public boolean mayContain(byte[] a, int off, int len, Quota quota) {
+    long hash = hash(a, off, len, quota);
     for (Table table : tables) {
       if (table.contains(hash, fingerprint(hash))) {
         return true;
@@ -145,8 +145,8 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /** How often an item is there, or more. */
-  public long count(byte[] a, int off, int len, Allowance allowance) {
-    long hash = hash(a, off, len, allowance);
+  public long count(byte[] a, int off, int len, Quota quota) {
+    long hash = hash(a, off, len, quota);
     int fingerprint = fingerprint(hash);
     long count = 0;
     for (Table table : tables) {
@@ -158,32 +158,32 @@ public final class CuckooValue extends ScalableFilter {
   }
 
   /** Adds an item, also if it seems to be there. Nothing has changed if this throws. */
-  public Addition add(byte[] a, int off, int len, Allowance allowance) {
-    long hash = hash(a, off, len, allowance);
-    while (!place(hash, allowance)) { // it fits into a new table
+  public Addition add(byte[] a, int off, int len, Quota quota) {
+    long hash = hash(a, off, len, quota);
+    while (!place(hash, quota)) { // it fits into a new table
       if (expansion == 0 || tables.size() == TABLES_MAX) {
         return Addition.FULL;
       }
-      append(PagedBytes.allocate(nextLength(), bytes(), allowance));
+      append(PagedBytes.allocate(nextLength(), bytes(), quota));
     }
     size++;
     return Addition.ADDED;
   }
 
-  private boolean place(long hash, Allowance allowance) {
+  private boolean place(long hash, Quota quota) {
     for (Table table : tables.reversed()) {
       if (table.offer(hash, fingerprint(hash))) {
         return true;
       }
     }
     int kicks = tables.getLast().displace(hash, fingerprint(hash), kicksMax);
-    allowance.charge((bucketSize + 4L) * (kicks == 0 ? kicksMax : kicks));
+    quota.charge((bucketSize + 4L) * (kicks == 0 ? kicksMax : kicks));
     return kicks > 0;
   }
 
   /** Removes an item once, or another that looks like it; false if there is none. */
-  public boolean remove(byte[] a, int off, int len, Allowance allowance) {
-    long hash = hash(a, off, len, allowance);
+  public boolean remove(byte[] a, int off, int len, Quota quota) {
+    long hash = hash(a, off, len, quota);
     for (Table table : tables.reversed()) {
       if (table.remove(hash, fingerprint(hash))) {
         size--;
@@ -309,7 +309,7 @@ public final class CuckooValue extends ScalableFilter {
 
   private static CuckooValue load(ModuleInput in, long bytesMax) throws IOException {
     check(in.version() == TYPE.version(), "encoding version");
-    Allowance allowance = Allowance.ofBytes(bytesMax);
+    Quota quota = Quota.ofBytes(bytesMax);
     long count = in.unsigned();
     CuckooValue filter =
         validated(
@@ -322,7 +322,7 @@ public final class CuckooValue extends ScalableFilter {
             in.unsigned());
     while (filter.tables.size() < count) {
       check(in.unsigned() == filter.nextLength() / filter.bucketSize, "number of buckets");
-      filter.append(PagedBytes.load(in, filter.nextLength(), filter.bytes(), allowance));
+      filter.append(PagedBytes.load(in, filter.nextLength(), filter.bytes(), quota));
     }
     return filter;
   }
@@ -340,7 +340,7 @@ public final class CuckooValue extends ScalableFilter {
    *
    * @throws IOException when that is invalid
    */
-  public static CuckooValue ofHeader(ByteBuffer in, Allowance allowance) throws IOException {
+  public static CuckooValue ofHeader(ByteBuffer in, Quota quota) throws IOException {
     check(in.order(ByteOrder.LITTLE_ENDIAN).remaining() == HEADER_BYTES, "length");
     long size = in.getLong();
     long buckets = in.getLong();
@@ -354,7 +354,7 @@ public final class CuckooValue extends ScalableFilter {
             .limit(count)
             .map(PagedBytes::heapBytes)
             .sum();
-    return allowance.allocate(
+    return quota.allocate(
         0,
         heapBytes,
         () -> {

@@ -8,7 +8,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/** A fixed number of bytes in small pages: it may exceed 2 GB, and needs no room in one piece. */
+/** A fixed number of bytes in small pages: it may exceed 2 GB, and needs no memory in one piece. */
 final class PagedBytes {
   /** More than any heap holds, and so little that sums of such lengths do not overflow. */
   static final long LENGTH_MAX = 1L << 44;
@@ -22,7 +22,7 @@ final class PagedBytes {
   private final byte[][] pages;
   private final long length;
 
-  /** Zeroes, for which there is room. */
+  /** Zeroes, for which there is space. */
   PagedBytes(long length) {
     this.length = length;
     pages = new byte[page(length + PAGE - 1)][];
@@ -30,18 +30,18 @@ final class PagedBytes {
   }
 
   /** Zeroes, as a further part of a value of {@code valueBytes}. */
-  static PagedBytes allocate(long length, long valueBytes, Allowance allowance) {
-    return allowance.allocate(valueBytes, heapBytes(length), () -> new PagedBytes(length));
+  static PagedBytes allocate(long length, long valueBytes, Quota quota) {
+    return quota.allocate(valueBytes, heapBytes(length), () -> new PagedBytes(length));
   }
 
   /** Reads a string that must have this length; nothing is allocated for another. */
-  static PagedBytes load(ModuleInput in, long length, long valueBytes, Allowance allowance)
+  static PagedBytes load(ModuleInput in, long length, long valueBytes, Quota quota)
       throws IOException {
     PagedBytes[] loaded = new PagedBytes[1];
     in.string(
         actual -> {
           Sketch.check(actual == length, "length of an array");
-          loaded[0] = allocate(length, valueBytes, allowance);
+          loaded[0] = allocate(length, valueBytes, quota);
           return loaded[0].writer();
         });
     return loaded[0];

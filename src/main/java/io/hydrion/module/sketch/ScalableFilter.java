@@ -25,7 +25,7 @@ public abstract class ScalableFilter extends Sketch {
   ScalableFilter() {}
 
   /** False only if the item is not there. */
-  public abstract boolean mayContain(byte[] a, int off, int len, Allowance allowance);
+  public abstract boolean mayContain(byte[] a, int off, int len, Quota quota);
 
   /** The parameters and counts, as the first chunk of SCANDUMP. */
   public abstract byte[] header();

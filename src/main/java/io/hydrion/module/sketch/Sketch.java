@@ -12,12 +12,12 @@ public abstract class Sketch implements ObjectValue {
 
   Sketch() {}
 
-  /** A deep copy, for which there is room. */
+  /** A deep copy, for which there is space. */
   abstract Sketch duplicate();
 
   @Override
   public final ObjectValue copy() {
-    return Allowance.ofBytes(Long.MAX_VALUE).allocate(0, bytes(), this::duplicate);
+    return Quota.ofBytes(Long.MAX_VALUE).allocate(0, bytes(), this::duplicate);
   }
 
   @Override

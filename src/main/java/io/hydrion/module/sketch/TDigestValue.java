@@ -53,9 +53,9 @@ public final class TDigestValue extends Sketch {
    *
    * @throws ArithmeticException when there would be more than 2^53
    */
-  public void add(double[] values, Allowance allowance) {
+  public void add(double[] values, Quota quota) {
     requireWeight(values.length);
-    reserve(Math.min((long) size + values.length, Math.max(size + 1, capacity())), allowance);
+    reserve(Math.min((long) size + values.length, Math.max(size + 1, capacity())), quota);
     for (int from = 0; from < values.length; ) {
       int to = from + Math.clamp(capacity() - 1L - size, 1, values.length - from);
       DoubleArrays.radixSort(values, from, to); // no input makes it quadratic
@@ -67,10 +67,10 @@ public final class TDigestValue extends Sketch {
   }
 
   /** Adds the values of another digest; otherwise as above. */
-  public void add(TDigestValue other, Allowance allowance) {
+  public void add(TDigestValue other, Quota quota) {
     requireWeight(other.weight);
-    allowance.spend(STEPS_PER_CENTROID * ((long) size + other.size));
-    reserve((long) size + other.size, allowance);
+    quota.spend(STEPS_PER_CENTROID * ((long) size + other.size));
+    reserve((long) size + other.size, quota);
     sort();
     other.sort();
     for (int i = 0; i < other.size; i++) {
@@ -90,11 +90,11 @@ public final class TDigestValue extends Sketch {
     }
   }
 
-  private void reserve(long centroids, Allowance allowance) {
+  private void reserve(long centroids, Quota quota) {
     if (centroids > means.length) {
       int length = Math.toIntExact(centroids + centroids / 4 + 4);
       double[][] both =
-          allowance.allocate(
+          quota.allocate(
               OVERHEAD,
               (long) CENTROID_BYTES * length,
               () -> new double[][] {Arrays.copyOf(means, length), Arrays.copyOf(weights, length)});
@@ -335,7 +335,7 @@ public final class TDigestValue extends Sketch {
   }
 
   private static TDigestValue load(ModuleInput in, long bytesMax) throws IOException {
-    Allowance allowance = Allowance.ofBytes(bytesMax);
+    Quota quota = Quota.ofBytes(bytesMax);
     TDigestValue digest =
         new TDigestValue(within((long) in.real(), 1, COMPRESSION_MAX, "compression"));
     digest.min = in.real();
@@ -346,7 +346,7 @@ public final class TDigestValue extends Sketch {
     digest.merges = in.signed();
     double weight = in.real() + in.real();
     for (int i = 0; i < digest.size; i++) {
-      digest.reserve(i + 1L, allowance); // as they arrive: their number may be false
+      digest.reserve(i + 1L, quota); // as they arrive: their number may be false
       digest.means[i] = in.real();
     }
     for (int i = 0; i < digest.size; i++) {
@@ -357,7 +357,7 @@ public final class TDigestValue extends Sketch {
     }
     digest.merged = digest.size;
     if (waiting == 1) { // of a single value, Redis saves only the minimum and the maximum
-      digest.add(new double[] {digest.min}, allowance);
+      digest.add(new double[] {digest.min}, quota);
     }
     check(weight == digest.weight, "total weight");
     return digest;

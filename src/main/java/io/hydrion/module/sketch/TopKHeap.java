@@ -77,11 +77,11 @@ final class TopKHeap {
   }
 
   /** The place of an item; -1: none. */
-  int find(long fingerprint, byte[] a, int off, int len, Allowance allowance) {
-    allowance.charge(k() / 4);
+  int find(long fingerprint, byte[] a, int off, int len, Quota quota) {
+    quota.charge(k() / 4);
     for (int place = k() - 1; place >= 0; place--) {
       if (fingerprint(place) == fingerprint && items[place] instanceof byte[] item) {
-        allowance.charge(1L + len / 32);
+        quota.charge(1L + len / 32);
         if (Arrays.equals(item, 0, item.length, a, off, off + len)) {
           return place;
         }
@@ -153,11 +153,10 @@ final class TopKHeap {
     }
   }
 
-  static TopKHeap load(ModuleInput in, int k, long valueBytes, Allowance allowance)
-      throws IOException {
-    PagedBytes places = PagedBytes.load(in, length(k), valueBytes, allowance);
+  static TopKHeap load(ModuleInput in, int k, long valueBytes, Quota quota) throws IOException {
+    PagedBytes places = PagedBytes.load(in, length(k), valueBytes, quota);
     TopKHeap heap =
-        allowance.allocate(
+        quota.allocate(
             valueBytes + places.heapBytes(),
             (long) k * Long.BYTES,
             () -> new TopKHeap(places, new byte[k][]));
@@ -166,7 +165,7 @@ final class TopKHeap {
       int length = text.remaining() - 1;
       Sketch.check(length >= 0, "item");
       if (length > 0 || heap.count(place) > 0 || heap.fingerprint(place) != 0) {
-        byte[] item = allowance.allocate(valueBytes + heap.bytes(), length, () -> new byte[length]);
+        byte[] item = quota.allocate(valueBytes + heap.bytes(), length, () -> new byte[length]);
         text.get(item);
         heap.set(place, heap.fingerprint(place), item, heap.count(place));
       }

@@ -51,9 +51,9 @@ public final class TopKValue extends Sketch {
    *
    * @param decay above 0, at most 1
    */
-  public static TopKValue create(int k, long width, long depth, double decay, Allowance allowance) {
+  public static TopKValue create(int k, long width, long depth, double decay, Quota quota) {
     long length = length(width, depth);
-    return allowance.allocate(
+    return quota.allocate(
         0,
         PagedBytes.heapBytes(length) + TopKHeap.bytes(k),
         () -> new TopKValue(width, depth, decay, new PagedBytes(length), new TopKHeap(k)));
@@ -64,8 +64,8 @@ public final class TopKValue extends Sketch {
   }
 
   /** Hashes an item, and pays for looking at its buckets. */
-  private long fingerprint(byte[] a, int off, int len, Allowance allowance) {
-    allowance.spend(CountMinValue.steps(depth, len));
+  private long fingerprint(byte[] a, int off, int len, Quota quota) {
+    quota.spend(CountMinValue.steps(depth, len));
     return Integer.toUnsignedLong(MurmurHash2.hash32(a, off, len, FINGERPRINT_SEED));
   }
 
@@ -74,25 +74,23 @@ public final class TopKValue extends Sketch {
    *
    * @return the item that it has pushed out of the top k; null: none
    */
-  public byte @Nullable [] add(byte[] a, int off, int len, int occurrences, Allowance allowance) {
-    long fingerprint = fingerprint(a, off, len, allowance);
-    allowance.requireSteps(depth * occurrences * STEPS_PER_DECAY);
-    allowance.requireBytes(bytes(), len);
+  public byte @Nullable [] add(byte[] a, int off, int len, int occurrences, Quota quota) {
+    long fingerprint = fingerprint(a, off, len, quota);
+    quota.requireSteps(depth * occurrences * STEPS_PER_DECAY);
+    quota.requireBytes(bytes(), len);
     byte[] copy =
-        len > SHORT_ITEM_MAX
-            ? allowance.allocate(bytes(), len, () -> Bytes.copy(a, off, len))
-            : null;
+        len > SHORT_ITEM_MAX ? quota.allocate(bytes(), len, () -> Bytes.copy(a, off, len)) : null;
     long seed = heap.tick() << Integer.SIZE | fingerprint;
     long most = 0;
     for (long row = 0; row < depth; row++) {
       long at = 2 * CountMinValue.cell(row, width, a, off, len);
       seed = nextRandom(seed ^ row);
-      most = Math.max(most, addToBucket(at, fingerprint, occurrences, seed, allowance));
+      most = Math.max(most, addToBucket(at, fingerprint, occurrences, seed, quota));
     }
     if (most < heap.count(0)) {
       return null;
     }
-    int place = heap.find(fingerprint, a, off, len, allowance);
+    int place = heap.find(fingerprint, a, off, len, quota);
     if (place >= 0) {
       heap.replace(place, fingerprint, heap.item(place), most);
       return null;
@@ -103,13 +101,12 @@ public final class TopKValue extends Sketch {
   }
 
   /** Returns the item's count in the bucket; 0 if another item keeps it. */
-  private long addToBucket(
-      long at, long fingerprint, int occurrences, long seed, Allowance allowance) {
+  private long addToBucket(long at, long fingerprint, int occurrences, long seed, Quota quota) {
     long count = buckets.word(at + 1);
     long left = occurrences;
     if (count > 0 && buckets.word(at) != fingerprint) {
       for (long random = seed; count > 0; count--, random = nextRandom(~random)) {
-        allowance.charge(STEPS_PER_DECAY);
+        quota.charge(STEPS_PER_DECAY);
         left -= failures(chanceOfDecay(count), random, left) + 1;
         if (left < 0) {
           buckets.setWord(at + 1, count);
@@ -153,23 +150,22 @@ public final class TopKValue extends Sketch {
   }
 
   /** Whether an item is among the top k. */
-  public boolean contains(byte[] a, int off, int len, Allowance allowance) {
-    return heap.find(fingerprint(a, off, len, allowance), a, off, len, allowance) >= 0;
+  public boolean contains(byte[] a, int off, int len, Quota quota) {
+    return heap.find(fingerprint(a, off, len, quota), a, off, len, quota) >= 0;
   }
 
   /**
    * An item's count in the buckets, which is seldom above the true one. As in Redis, it is 0 for a
    * top item that has decayed below the least of them.
    */
-  public long estimate(byte[] a, int off, int len, Allowance allowance) {
-    long fingerprint = fingerprint(a, off, len, allowance);
+  public long estimate(byte[] a, int off, int len, Quota quota) {
+    long fingerprint = fingerprint(a, off, len, quota);
     long most = 0;
     for (long row = 0; row < depth; row++) {
       long at = 2 * CountMinValue.cell(row, width, a, off, len);
       most = Math.max(most, buckets.word(at) == fingerprint ? buckets.word(at + 1) : 0);
     }
-    boolean hasDecayed =
-        most < heap.count(0) && heap.find(fingerprint, a, off, len, allowance) >= 0;
+    boolean hasDecayed = most < heap.count(0) && heap.find(fingerprint, a, off, len, quota) >= 0;
     return hasDecayed ? 0 : most;
   }
 
@@ -229,9 +225,9 @@ public final class TopKValue extends Sketch {
     long depth = in.unsigned();
     double decay = in.real();
     check(width > 0 && depth > 0 && decay > 0 && decay <= 1, "width, depth or decay");
-    Allowance allowance = Allowance.ofBytes(bytesMax);
-    PagedBytes buckets = PagedBytes.load(in, length(width, depth), 0, allowance);
+    Quota quota = Quota.ofBytes(bytesMax);
+    PagedBytes buckets = PagedBytes.load(in, length(width, depth), 0, quota);
     return new TopKValue(
-        width, depth, decay, buckets, TopKHeap.load(in, k, buckets.heapBytes(), allowance));
+        width, depth, decay, buckets, TopKHeap.load(in, k, buckets.heapBytes(), quota));
   }
 }

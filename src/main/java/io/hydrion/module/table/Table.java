@@ -35,7 +35,7 @@ public final class Table {
   /** Row groups smaller than this are merged. */
   private static final int SMALL = RowGroup.ROWS / 4;
 
-  /** Insertions of fewer rows take much more room than their rows need. */
+  /** Insertions of fewer rows take much more space than their rows need. */
   private static final int FEW = 256;
 
   /** An estimate for the objects around the values of one column in one group. */
@@ -448,7 +448,7 @@ public final class Table {
       if (reserved >= UNCHECKED_MAX) {
         if (!Heap.fits(reserved, reserved)) {
           throw new TableException(
-              TableException.Reason.MEMORY, "'work-memory' has no room for the table");
+              TableException.Reason.MEMORY, "'work-memory' has too little left for the table");
         }
         reserved = 0;
       }

@@ -73,7 +73,6 @@ final class AofLoader {
     try (Disk.Input in = disk.open(path)) {
       size = in.size();
       reader = new AofReader(in, from);
-
       reader.readUntil(options.until());
       while (reader.next()) {
         if (reader.length() > 0) {

@@ -170,8 +170,7 @@ record AofManifest(@Nullable Part base, List<Part> increments, List<Part> histor
       if (line.startsWith("#")) {
         continue;
       }
-      String refusal = parts.add(line.strip());
-      if (refusal != null) {
+      if (parts.add(line.strip()) instanceof String refusal) {
         throw damage(file, number, line.strip(), refusal);
       }
     }

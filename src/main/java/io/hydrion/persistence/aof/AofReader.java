@@ -257,7 +257,7 @@ final class AofReader {
     return over(End.CLEAN);
   }
 
-  /** Makes room by discarding bytes that have been read. */
+  /** Frees space by discarding bytes that have been read. */
   private void compact() {
     if (at > 0 && (at == limit || at >= READ)) {
       buffer = ReadBuffers.compact(buffer, at, limit);

@@ -331,8 +331,7 @@ public final class AofRewriter {
     if (log == null || scheduled) {
       return true;
     }
-    LogFailure why = log.failure();
-    if (why != null) {
+    if (log.failure() instanceof LogFailure why) {
       return !why.heals() && !log.isRestarting();
     }
     long growth = growth(log.directory());

@@ -15,7 +15,7 @@ import static io.hydrion.config.Directives.WAL_LOAD_DAMAGED;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.FsyncPolicy;
@@ -31,7 +31,6 @@ import io.hydrion.persistence.log.PersistenceBackends;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -101,22 +100,21 @@ public final class AppendLogService implements AutoCloseable {
       CommandExecutor executor,
       SnapshotService snapshots,
       RdbSaver rdbSaver,
-      DatasetLoader loading,
-      Scheduler timers,
-      Disk disk) {
+      DatasetLoader loading) {
+    disk = context.disk();
     this.context = context;
     this.executor = executor;
     this.rdbSaver = rdbSaver;
     this.loading = loading;
     this.snapshots = snapshots;
     journal = context.journal();
-    this.disk = disk;
     settings = context.settings();
     backend = PersistenceBackends.named(settings.get(LOG_FORMAT), LOG_FORMAT::error);
     directoryLock = new DirectoryLock(settings, disk);
     report = new LogFailureReporter(context.clock());
     aofRewriter =
-        new AofRewriter(settings, context.clock(), timers, this, snapshots, rdbSaver, loading);
+        new AofRewriter(
+            settings, context.clock(), context.timers(), this, snapshots, rdbSaver, loading);
     context.flags().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
   }
 
@@ -210,8 +208,7 @@ public final class AppendLogService implements AutoCloseable {
           }
         };
     if (!whenAcknowledged(position, waiter)) {
-      LogFailure why = told.join();
-      if (why != null) {
+      if (told.join() instanceof LogFailure why) {
         throw failed(why);
       }
     }
@@ -328,8 +325,7 @@ public final class AppendLogService implements AutoCloseable {
   /** Delays each write to the log by this many microseconds, for tests. */
   public void delayWrites(long micros) {
     writeDelayMicros = micros;
-    AppendLog current = log();
-    if (current != null) {
+    if (log() instanceof AppendLog current) {
       current.delayWrites(micros);
     }
   }
@@ -394,8 +390,7 @@ public final class AppendLogService implements AutoCloseable {
    * resume there after a crash. Only for the thread that applies the primary's changes.
    */
   public void recordPosition() {
-    AppendLog current = log();
-    if (current != null) {
+    if (log() instanceof AppendLog current) {
       journal.appendMarker(offsetMarker());
       boolean unused = current.write();
     }
@@ -487,15 +482,13 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Applies the fsync policy, which may be relaxed during a rewrite. */
   void updatePolicy() {
-    AppendLog current = log();
-    if (current != null) {
+    if (log() instanceof AppendLog current) {
       current.policy(policy());
     }
   }
 
   private void updateDirectory() {
-    AppendLog current = log();
-    if (current != null) {
+    if (log() instanceof AppendLog current) {
       current.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
       current.directory().configure(settings);
     }

@@ -4,8 +4,10 @@ import static io.hydrion.config.Directives.LOADING_PROCESS_EVENTS_INTERVAL_BYTES
 import static io.hydrion.config.Directives.RDBCHECKSUM;
 
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
-import io.hydrion.execution.tracking.Cause;
+import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.KeyListener;
+import io.hydrion.execution.change.KeyListeners;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.RdbFileReader;
@@ -15,7 +17,6 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
-import io.hydrion.store.KeyListener;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -118,7 +119,6 @@ public final class DatasetLoader {
    * @param before runs before the first of them, when keys expire again
    */
   public void end(Runnable before) {
-
     running = false;
     context.flags().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
@@ -136,8 +136,7 @@ public final class DatasetLoader {
       shard.lock();
       try {
         for (int database = 0; database < keyspace.databases(); database++) {
-          Partition partition = shard.partition(database);
-          if (partition != null) {
+          if (shard.partition(database) instanceof Partition partition) {
             task.run(i, database, partition);
           }
         }
@@ -147,12 +146,20 @@ public final class DatasetLoader {
     }
   }
 
-  private void signal(
-      int shard, int database, @Nullable Partition before, @Nullable Partition after) {
-    context
-        .keyListeners()
-        .partitionReplaced(
-            shard, database, before, after, KeyListener.Replacement.LOAD, context.clock().millis());
+  /** Adds the keys of the stores on disk that have been opened in place. */
+  public void adoptReopened() {
+    context.keyspace().stores().adoptReopened(() -> signal(true));
+  }
+
+  /** Tells the listeners that all keys are about to go, or that all have come. */
+  private void signal(boolean haveCome) {
+    KeyListeners listeners = context.keyListeners();
+    ChangeOrigin origin = new ChangeOrigin.Loader(context.clock().millis());
+    forEachPartition(
+        (shard, database, keys) ->
+            listeners.partitionReplaced(
+                shard, database, haveCome ? null : keys, haveCome ? keys : null, origin));
+    listeners.keysReplaced(KeyListener.Replacement.LOAD, origin);
   }
 
   /**
@@ -187,9 +194,8 @@ public final class DatasetLoader {
 
   /** Removes all keys and functions, in whose place others will be loaded. */
   void clear() {
-    forEachPartition((shard, database, partition) -> signal(shard, database, partition, null));
+    signal(false);
     context.keyspace().clear();
-    context.tracking().invalidateAll(Cause.of(Cause.Kind.LOCAL));
     functions.flush();
   }
 
@@ -202,8 +208,7 @@ public final class DatasetLoader {
   void loaded(KeyspaceLoader by, boolean replaces) {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
-    forEachPartition((shard, database, partition) -> signal(shard, database, null, partition));
-    context.tracking().invalidateAll(Cause.of(Cause.Kind.LOCAL));
+    signal(true);
     replicationOffset = by.place();
   }
 

@@ -61,8 +61,8 @@ public final class DatasetPurge {
 
   /** Purges the files, after the snapshots and rewrites of others. */
   public void run() throws IOException {
-    persistence.setAside().purge();
-    alone(this::deleteUnfinished); // first, to make room
+    persistence.quarantine().purge();
+    alone(this::deleteUnfinished); // first, to free space
     alone(tier);
     alone(this::replaceRdb);
     alone(persistence.durability()::purge);

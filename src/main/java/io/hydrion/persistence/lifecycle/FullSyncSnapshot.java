@@ -320,12 +320,12 @@ final class FullSyncSnapshot {
      * passed on.
      *
      * @param begins runs before the first byte
-     * @param patienceNanos for how long the client may take nothing
+     * @param timeoutNanos for how long the client may take nothing
      * @return the size of the copy in bytes
      * @throws IOException when the copy has failed, or the client has gone; the caller must close
      *     the connection
      */
-    long sendTo(Session to, Runnable begins, long patienceNanos) throws IOException {
+    long sendTo(Session to, Runnable begins, long timeoutNanos) throws IOException {
       while (!isWhole && diskError == null && (!marksEnd || written == 0)) {
         pause(to);
       }
@@ -342,7 +342,7 @@ final class FullSyncSnapshot {
         if (pending != before || pending == 0) {
           before = pending;
           movedNanos = clock.nanos();
-        } else if (clock.nanos() - movedNanos > patienceNanos) {
+        } else if (clock.nanos() - movedNanos > timeoutNanos) {
           throw new IOException("it takes nothing any more");
         }
         byte[] piece = pending > SENT_MAX ? null : next();
@@ -386,7 +386,7 @@ final class FullSyncSnapshot {
       if (failure instanceof IOException why) {
         throw new IOException("the copy has failed: " + why.getMessage(), why);
       } else if (isDropped) {
-        throw new IOException("it is too slow for a copy that the disk has no room for");
+        throw new IOException("it is too slow for a copy that the disk has no space for");
       }
     }
 

@@ -10,6 +10,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.RecordedCommands;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogSink;
@@ -53,7 +54,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     this.loading = loading;
     worker = Worker.replaying(context);
     Session session =
-        new Session(0, new NoOutput(), "?:0", "?:0", true, false, context.clock().millis());
+        new Session(0, new NoOutput(), SessionAddresses.NONE, context.clock().millis());
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
     worker.out().setMuted(true);

@@ -8,9 +8,9 @@ import static io.hydrion.config.Directives.STOP_WRITES_ON_BGSAVE_ERROR;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.SavePoint;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
-import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.state.Pause;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.snapshot.Snapshot;
@@ -110,19 +110,13 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   public RdbSaver(
-      ServerContext context,
-      SnapshotService snapshots,
-      DatasetLoader loading,
-      Pause pause,
-      Scheduler timers,
-      Disk disk,
-      String runId) {
+      ServerContext context, SnapshotService snapshots, DatasetLoader loading, String runId) {
+    disk = context.disk();
+    timers = context.timers();
+    pause = context.pause();
     this.context = context;
     this.snapshots = snapshots;
     this.loading = loading;
-    this.pause = pause;
-    this.timers = timers;
-    this.disk = disk;
     this.runId = runId;
     settings = context.settings();
     stats = new Stats(seconds(), true, -1, -1, 0, 0);

@@ -96,13 +96,9 @@ public final class SnapshotService {
    * @param runId identifies this run of the server in the names of temporary files
    */
   public SnapshotService(
-      ServerContext context,
-      Disk disk,
-      DatasetLoader loading,
-      LongSupplier usedMemory,
-      String runId) {
+      ServerContext context, DatasetLoader loading, LongSupplier usedMemory, String runId) {
+    disk = context.disk();
     this.context = context;
-    this.disk = disk;
     this.usedMemory = usedMemory;
     this.runId = runId;
     functions = loading.functions();
@@ -367,8 +363,8 @@ public final class SnapshotService {
   public long send(Taker to) throws IOException {
     try (FullSyncSnapshot.Reader copy = copyFor(to)) {
       to.begun(copy.replicationOffset());
-      long patienceNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
-      return copy.sendTo(to.session(), to::sending, patienceNanos);
+      long timeoutNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
+      return copy.sendTo(to.session(), to::sending, timeoutNanos);
     }
   }
 
@@ -675,16 +671,14 @@ public final class SnapshotService {
 
   /** Makes the current snapshot fail, if there is one. */
   public void abort() {
-    Snapshot snapshot = running;
-    if (snapshot != null) {
+    if (running instanceof Snapshot snapshot) {
       snapshot.abort();
     }
   }
 
   /** Makes the current background snapshot fail, if there is one, and waits for its end. */
   void stopBackground() {
-    Thread thread = background;
-    if (thread != null) {
+    if (background instanceof Thread thread) {
       abort();
       try {
         thread.join(CLOSE_MILLIS_MAX);

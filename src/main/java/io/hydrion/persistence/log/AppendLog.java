@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * #whenAcknowledged}).
  *
  * <p>After an error of the disk nothing is acknowledged any more; {@link #failure} says why. If the
- * disk was merely full, the log removes a torn record and recovers by itself once there is room.
+ * disk was merely full, the log removes a torn record and recovers by itself once there is space.
  * Otherwise it drops what is appended until a rewrite ({@link #cut}) starts it anew; a sync is
  * never retried on a file whose sync has failed.
  */
@@ -75,10 +75,10 @@ public final class AppendLog implements Closeable {
   static final int BUFFER = (1 << 20) - 1024; // with its frame, it fits one region of the heap
 
   /** The maximum time for which replies are gathered. */
-  private static final long GATHER_NS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final long GATHER_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
 
   /** How many bytes before a record {@link #append} may overwrite. */
-  public static final int ROOM = 48;
+  public static final int HEADROOM = 48;
 
   private final LogDirectory directory;
   private final LogBuffer buffer;
@@ -124,8 +124,8 @@ public final class AppendLog implements Closeable {
   }
 
   /**
-   * As {@link #prepare}, for a log that has been loaded but has no room to be resumed. It counts as
-   * failed until it is rewritten.
+   * As {@link #prepare}, for a log that has been loaded but has no space to be resumed. It counts
+   * as failed until it is rewritten.
    *
    * @throws IOException the cause, if that is not a full disk
    */
@@ -164,7 +164,7 @@ public final class AppendLog implements Closeable {
    * the records of one key are in the order of their effects. Normally only copies memory; waits
    * for the file when the buffer is full. Never fails: see {@link #failure}.
    *
-   * @param a has {@link #ROOM} bytes before the record that may be overwritten
+   * @param a has {@link #HEADROOM} bytes before the record that may be overwritten
    * @param firstDatabase the database of the first command
    * @param lastDatabase the database of the last command
    * @return the position to wait for
@@ -185,7 +185,7 @@ public final class AppendLog implements Closeable {
    * record is then written from where it is.
    */
   long appendPooled(byte[] a, int off, int len, int first, int last) {
-    if (!buffer.fits(len) && buffer.hasRoomAround(a, off, len)) {
+    if (!buffer.fits(len) && buffer.hasSpaceAround(a, off, len)) {
       return appendLong(a, off, len, Inserts.NONE, first, last);
     }
     long end = append(a, off, len, first, last);
@@ -215,7 +215,7 @@ public final class AppendLog implements Closeable {
    * As {@link #appendLong}, with a copy of the array. The inserts are written from where they are.
    */
   long appendCopy(byte[] a, int off, int len, Inserts inserts, int first, int last) {
-    int at = buffer.roomBefore();
+    int at = buffer.spaceBefore();
     byte[] copy = BufferPool.tryTake(at + len + directory.paddingHead());
     if (copy == null) {
       return appendGap();
@@ -379,7 +379,7 @@ public final class AppendLog implements Closeable {
    * ns: about as long as the sync takes that they wait for.
    */
   public long gatherNanos() {
-    return policy == FsyncPolicy.ALWAYS ? Math.min(writer.meanSyncNs(), GATHER_NS_MAX) : 0;
+    return policy == FsyncPolicy.ALWAYS ? Math.min(writer.meanSyncNanos(), GATHER_NANOS_MAX) : 0;
   }
 
   /** Whether a reply that waits for a position may be sent. */

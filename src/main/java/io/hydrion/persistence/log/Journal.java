@@ -32,7 +32,7 @@ public final class Journal {
   private static final byte[] MULTI = Bytes.of("*1\r\n$5\r\nMULTI\r\n");
   private static final byte[] EXEC = Bytes.of("*1\r\n$4\r\nEXEC\r\n");
 
-  /** Where a record's commands begin in its array. The room before is for the log's headers. */
+  /** Where a record's commands begin in its array. The space before is for the log's headers. */
   public static final int HEAD = 192;
 
   /** How much free space a record needs after its commands, in bytes. */
@@ -292,8 +292,7 @@ public final class Journal {
   public void appendMarker(byte[] command) {
     lock.lock();
     try {
-      AppendLog current = log;
-      if (current != null && command.length > 0) {
+      if (log instanceof AppendLog current && command.length > 0) {
         long unused = current.append(command, 0, command.length);
       }
     } finally {

@@ -20,7 +20,7 @@ final class LogBatch {
 
   @Nullable LogRotation cut;
 
-  /** An empty batch with room for records between two offsets of the array. */
+  /** An empty batch with space for records between two offsets of the array. */
   LogBatch(byte[] bytes, int from, int limit) {
     this.bytes = bytes;
     this.limit = limit;

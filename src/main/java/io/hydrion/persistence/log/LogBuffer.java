@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * lock decides the order of records ({@link AppendLog} explains the locks).
  */
 final class LogBuffer {
-  /** Returned for a record that the active batch has no room for. */
+  /** Returned for a record that the active batch has no space for. */
   static final long FULL = -1;
 
   private static final VarHandle APPENDED;
@@ -93,7 +93,7 @@ final class LogBuffer {
 
   /** The most bytes a record can take, including what is put before it. */
   private int needed(int len) {
-    return len + head + AppendLog.ROOM;
+    return len + head + AppendLog.HEADROOM;
   }
 
   /** Whether a record fits into an empty batch. */
@@ -130,13 +130,13 @@ final class LogBuffer {
   }
 
   /** How many bytes before its record {@link #appendLong} overwrites. */
-  int roomBefore() {
-    return directory.batchHead() + head + AppendLog.ROOM;
+  int spaceBefore() {
+    return directory.batchHead() + head + AppendLog.HEADROOM;
   }
 
   /** Whether a record can become a batch where it is. */
-  boolean hasRoomAround(byte[] a, int off, int len) {
-    return off >= roomBefore() && a.length - off - len >= directory.paddingHead();
+  boolean hasSpaceAround(byte[] a, int off, int len) {
+    return off >= spaceBefore() && a.length - off - len >= directory.paddingHead();
   }
 
   /** Counts a record that is missing; returns the position after it. */
@@ -152,7 +152,7 @@ final class LogBuffer {
   /**
    * Makes a record a batch of its own, which should be written soon.
    *
-   * @param a from the pool, to which the batch returns it; see {@link #hasRoomAround}
+   * @param a from the pool, to which the batch returns it; see {@link #hasSpaceAround}
    * @param inserts the batch releases them
    */
   long appendLong(byte[] a, int off, int len, Inserts inserts, int first, int last) {
@@ -189,7 +189,7 @@ final class LogBuffer {
   }
 
   /**
-   * Adds the sync marker, if the format has marks and there is room.
+   * Adds the sync marker, if the format has marks and there is space.
    *
    * @return the end of what needs no marker of its own, or {@link #FULL} without a mark
    */
@@ -371,8 +371,7 @@ final class LogBuffer {
   /** Drops a batch that will not be written, and its cut. */
   void forget(LogBatch batch) {
     batch.releaseInserts();
-    LogRotation cut = batch.cut;
-    if (cut != null) {
+    if (batch.cut instanceof LogRotation cut) {
       cut.failure = new IOException("the append log has failed");
       done(cut);
     }

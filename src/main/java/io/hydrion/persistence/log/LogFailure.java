@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param step what failed
  * @param text the operating system's message
- * @param heals whether the log recovers by itself once there is room on the disk; otherwise it
+ * @param heals whether the log recovers by itself once there is space on the disk; otherwise it
  *     needs a snapshot and a new file ({@link AppendLog#cut})
  */
 public record LogFailure(Step step, String text, boolean heals) {

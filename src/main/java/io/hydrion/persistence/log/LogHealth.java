@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * under the lock of the buffer, whose state changes with it.
  */
 final class LogHealth {
-  static final long HEAL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+  static final long HEAL_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final LogBuffer buffer;
   private final Clock clock;
@@ -23,7 +23,7 @@ final class LogHealth {
   /** The cut that follows a failure, until its snapshot is installed. */
   private volatile @Nullable LogRotation restart;
 
-  private volatile long healAtNs;
+  private volatile long healAtNanos;
   private volatile Consumer<@Nullable LogFailure> listener = why -> {};
 
   /**
@@ -42,7 +42,7 @@ final class LogHealth {
     return failure;
   }
 
-  /** Whether writing has stopped, except to find out whether there is room again. */
+  /** Whether writing has stopped, except to find out whether there is space again. */
   boolean isStopped() {
     return isStopped;
   }
@@ -71,7 +71,7 @@ final class LogHealth {
   /** Whether it is time to retry after the disk was full. */
   boolean isRetryDue() {
     LogFailure why = failure;
-    return why != null && why.heals() && clock.nanos() - healAtNs >= 0;
+    return why != null && why.heals() && clock.nanos() - healAtNanos >= 0;
   }
 
   /** Calls the listener now, and at each failure and recovery. */
@@ -102,7 +102,7 @@ final class LogHealth {
       }
       isStopped = true;
       if (why.heals()) {
-        healAtNs = clock.nanos() + HEAL_INTERVAL_NS;
+        healAtNanos = clock.nanos() + HEAL_INTERVAL_NANOS;
       } else {
         restart = null;
         buffer.drop();

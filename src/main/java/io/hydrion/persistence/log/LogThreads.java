@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * after the disk was full; the other syncs, every second or on demand.
  */
 final class LogThreads {
-  private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
-  private static final long JOIN_MS_MAX = TimeUnit.SECONDS.toMillis(10);
+  private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
+  private static final long JOIN_MILLIS_MAX = TimeUnit.SECONDS.toMillis(10);
 
   private final AppendLog log;
   private final Clock clock;
@@ -44,7 +44,7 @@ final class LogThreads {
     }
     LockSupport.unpark(thread);
     try {
-      thread.join(JOIN_MS_MAX);
+      thread.join(JOIN_MILLIS_MAX);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -68,14 +68,14 @@ final class LogThreads {
     while (!isStopping) {
       if (!isWriteWanted.getAndSet(false)) {
         boolean hasFailed = log.failure() != null;
-        LockSupport.parkNanos(this, hasFailed ? LogHealth.HEAL_INTERVAL_NS : SECOND_NS);
+        LockSupport.parkNanos(this, hasFailed ? LogHealth.HEAL_INTERVAL_NANOS : SECOND_NANOS);
       }
       log.writerTurn();
     }
   }
 
   private void runSyncer() {
-    long next = clock.nanos() + SECOND_NS;
+    long next = clock.nanos() + SECOND_NANOS;
     while (!isStopping) {
       boolean isWanted = takeSyncWanted();
       if (!isWanted) {
@@ -84,7 +84,7 @@ final class LogThreads {
       }
       boolean isTick = clock.nanos() - next >= 0;
       if (isTick) {
-        next = clock.nanos() + SECOND_NS;
+        next = clock.nanos() + SECOND_NANOS;
       }
       if (isWanted || (isTick && log.policy() != FsyncPolicy.NO)) {
         log.syncTurn();

@@ -22,10 +22,10 @@ final class LogWriter {
   /** Large arguments reach the file through an array of this length. */
   private static final int PASSING_BYTES = 256 * 1024;
 
-  private static final long SLOW_SYNC_NS = TimeUnit.SECONDS.toNanos(2);
+  private static final long SLOW_SYNC_NANOS = TimeUnit.SECONDS.toNanos(2);
 
   /** The longest sync that a thread with other work may do itself. */
-  private static final long QUICK_SYNC_NS = TimeUnit.MILLISECONDS.toNanos(1);
+  private static final long QUICK_SYNC_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
   private static final int SYNCS_OF_MEAN = 8;
 
@@ -74,10 +74,10 @@ final class LogWriter {
   private volatile long syncedSize;
 
   /** The moving average of the duration of a sync; guarded by syncLock. */
-  private volatile long meanSyncNs;
+  private volatile long meanSyncNanos;
 
   /** When the current sync began; 0: none. */
-  private volatile long syncStartedNs;
+  private volatile long syncStartedNanos;
 
   private volatile boolean isRotationDue;
 
@@ -88,7 +88,7 @@ final class LogWriter {
   volatile long delayMicros;
 
   private final AtomicLong delayed = new AtomicLong();
-  private volatile long delayedSyncNs;
+  private volatile long delayedSyncNanos;
 
   LogWriter(LogDirectory directory, Clock clock, LogBuffer buffer, LogHealth health, int padding) {
     paddingSize = padding;
@@ -114,12 +114,12 @@ final class LogWriter {
   }
 
   boolean isSyncing() {
-    return syncStartedNs != 0;
+    return syncStartedNanos != 0;
   }
 
   /** About how long a sync takes. */
-  long meanSyncNs() {
-    return meanSyncNs;
+  long meanSyncNanos() {
+    return meanSyncNanos;
   }
 
   /** How long all writes have taken. */
@@ -410,7 +410,7 @@ final class LogWriter {
       out.write(bytes, 0, bytes.length, 0);
     } catch (IOException e) {
       paddedTo = 0;
-      out.truncate(fileSize); // there may be room for the record without padding
+      out.truncate(fileSize); // there may be space for the record without padding
     }
   }
 
@@ -454,7 +454,7 @@ final class LogWriter {
    * @return whether everything up to there is synced
    */
   boolean trySync(long target) {
-    if (meanSyncNs > QUICK_SYNC_NS
+    if (meanSyncNanos > QUICK_SYNC_NANOS
         || buffer.hasOpenCuts()
         || health.isStopped()
         || !syncLock.tryLock()) {
@@ -486,19 +486,19 @@ final class LogWriter {
         if (out == null || health.isBroken()) {
           return false;
         }
-        syncStartedNs = clock.nanos() | 1;
+        syncStartedNanos = clock.nanos() | 1;
       } finally {
         fileLock.unlock();
       }
       try {
         out.sync();
-        long took = clock.nanos() - syncStartedNs;
-        meanSyncNs = meanSyncNs + (took - meanSyncNs) / SYNCS_OF_MEAN;
+        long took = clock.nanos() - syncStartedNanos;
+        meanSyncNanos = meanSyncNanos + (took - meanSyncNanos) / SYNCS_OF_MEAN;
       } catch (IOException e) {
         health.fail(LogFailure.of(LogFailure.Step.SYNC, e, false));
         return false;
       } finally {
-        syncStartedNs = 0;
+        syncStartedNanos = 0;
       }
       syncedSize = size;
       synced = upTo;
@@ -523,12 +523,12 @@ final class LogWriter {
    * cost much more.
    */
   void awaitSlowSync() {
-    long started = syncStartedNs;
-    if (started == 0 || clock.nanos() - started < SLOW_SYNC_NS) {
+    long started = syncStartedNanos;
+    if (started == 0 || clock.nanos() - started < SLOW_SYNC_NANOS) {
       return;
     }
-    if (delayedSyncNs != started) {
-      delayedSyncNs = started;
+    if (delayedSyncNanos != started) {
+      delayedSyncNanos = started;
       delayed.incrementAndGet();
     }
     syncLock.lock();

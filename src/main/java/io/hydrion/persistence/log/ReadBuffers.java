@@ -30,9 +30,8 @@ public final class ReadBuffers {
     }
     int length = (int) Math.min(Math.max(needed + READ, full.length * 3L / 2), RECORD_MAX);
     byte[] longer = Heap.tryBytes(length);
-
     if (longer == null) {
-      throw new IOException("the heap has no room for a record of " + needed + " bytes or more");
+      throw new IOException("the heap is too full for a record of " + needed + " bytes or more");
     }
     System.arraycopy(full, 0, longer, 0, full.length);
     return longer;

@@ -472,8 +472,7 @@ public final class KeyspaceLoader
   }
 
   private void unlock() {
-    Shard held = shard;
-    if (held != null) {
+    if (shard instanceof Shard held) {
       shard = null;
       partition = null;
       held.unlock();

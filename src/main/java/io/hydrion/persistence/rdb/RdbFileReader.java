@@ -180,7 +180,7 @@ public final class RdbFileReader {
         state = "read-expire";
         setExpiry(in.int32() * 1000L);
       }
-      case RdbOpcode.EXPIRY_MS -> {
+      case RdbOpcode.EXPIRY_MILLIS -> {
         state = "read-expire";
         setExpiry(in.int64());
       }

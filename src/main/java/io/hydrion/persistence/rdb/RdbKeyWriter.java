@@ -53,7 +53,7 @@ public final class RdbKeyWriter {
     }
     ContentTypes.write(out, entry.contentType());
     if (entry.hasExpiry()) {
-      out.u8(RdbOpcode.EXPIRY_MS);
+      out.u8(RdbOpcode.EXPIRY_MILLIS);
       out.int64(entry.expireAt());
     }
     if (idleSeconds >= 0) {

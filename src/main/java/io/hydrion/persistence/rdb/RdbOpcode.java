@@ -13,7 +13,7 @@ final class RdbOpcode {
   static final int FREQUENCY = 249;
   static final int AUX = 250;
   static final int SIZES = 251;
-  static final int EXPIRY_MS = 252;
+  static final int EXPIRY_MILLIS = 252;
   static final int EXPIRY = 253;
   static final int DATABASE = 254;
   static final int END = 255;

@@ -65,7 +65,7 @@ public final class RdbPayloads {
       byte[] head = Bytes.of(String.format(Locale.ROOT, magic, version));
       RdbOutput file = new RdbOutput(false, payload.size() + name.length + 64, null);
       file.bytes(head, 0, head.length);
-      file.u8(RdbOpcode.EXPIRY_MS);
+      file.u8(RdbOpcode.EXPIRY_MILLIS);
       file.int64(expireAt == Partition.NEVER ? -1 : expireAt);
       file.u8(type());
       file.string(name, 0, name.length);
@@ -190,8 +190,7 @@ public final class RdbPayloads {
 
     @Override
     public void endKey() {
-      Key whole = key;
-      if (whole != null) {
+      if (key instanceof Key whole) {
         whole.payload.u8(reader.type());
         whole.payload.bytes(
             kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));

@@ -296,7 +296,7 @@ final class RdbStreamReader {
 
   /**
    * The strings of an entry; the fields of a node come first. They stay in the node's array until a
-   * number needs room for its digits.
+   * number needs space for its digits.
    */
   private static final class Words implements ByteRanges {
     private final IntArrayList offsets = new IntArrayList();
@@ -347,7 +347,7 @@ final class RdbStreamReader {
         long wanted = (long) used + len + used / 4 + 256;
         byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
         if (larger == null) {
-          throw new NoMemoryException("no room on the heap for a stream entry");
+          throw new NoMemoryException("the heap is too full for a stream entry");
         }
         System.arraycopy(copies, 0, larger, 0, used);
         copies = larger;

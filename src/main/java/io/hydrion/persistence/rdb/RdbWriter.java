@@ -75,8 +75,7 @@ public final class RdbWriter {
 
   private void begin(int type) {
     out.u8(type);
-    Entry entry = named;
-    if (entry != null) {
+    if (named instanceof Entry entry) {
       out.string(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }

@@ -101,7 +101,7 @@ final class StringStorer implements AutoCloseable {
     }
   }
 
-  /** There is always room, since the number of batches is fixed. */
+  /** There is always space, since the number of batches is fixed. */
   private void put(StringBatch next) {
     boolean unused = full.offer(next);
   }

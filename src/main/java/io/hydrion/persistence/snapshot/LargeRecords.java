@@ -157,7 +157,7 @@ final class LargeRecords {
     for (BeforeImage image; (image = taken.poll()) != null; ) {
       copied.add(image);
       if (!image.copy(pace::keep)) {
-        snapshot.fail(new NoMemoryException("no room on the heap for a copy of a large value"));
+        snapshot.fail(new NoMemoryException("the heap is too full for a copy of a large value"));
       }
     }
   }
@@ -173,8 +173,7 @@ final class LargeRecords {
     for (DeferredKey record : left) {
       wantedKey = record.key;
       capture(record);
-      BeforeImage image = current;
-      if (image != null) {
+      if (current instanceof BeforeImage image) {
         write(image);
         capture(record);
         current = null;
@@ -211,8 +210,7 @@ final class LargeRecords {
   void close() {
     copied.addAll(taken);
     copied.forEach(BeforeImage::close);
-    BeforeImage unfinished = current;
-    if (unfinished != null) {
+    if (current instanceof BeforeImage unfinished) {
       unfinished.close();
     }
     if (mayImage) {

@@ -38,7 +38,7 @@ public final class Snapshot {
    * which goes through all slots, a few records at a time under the lock of their shard. Both
    * encode records into the shard's buffer, which the lock guards, and move full buffers to a
    * queue. The thread that writes the file takes no shard's lock, so a thread that finds the queue
-   * full waits only for the disk, even under a lock. The walker waits for room in the queue before
+   * full waits only for the disk, even under a lock. The walker waits for space in the queue before
    * it locks. So the memory of a snapshot is bounded: the queue and a buffer per shard.
    *
    * Buffers hold whole keys and go into the file in any order. The exception is a key larger than a
@@ -349,8 +349,7 @@ public final class Snapshot {
     queue.end();
     Uninterruptibles.run(writer::join);
     queue.release();
-    Throwable failed = failure;
-    if (failed != null) {
+    if (failure instanceof Throwable failed) {
       throw new IOException("the snapshot failed: " + failed.getMessage(), failed);
     }
   }
@@ -566,7 +565,8 @@ public final class Snapshot {
           stepUntil = bytes + out.size() + STEP_BYTES;
           stepBuckets = STEP_BUCKETS;
           do {
-            cursor = partition.captureSome(number, slot, cursor, current, this::wantsMore);
+            cursor =
+                partition.scanner().captureSome(number, slot, cursor, current, this::wantsMore);
             if (cursor == 0) {
               slot++;
             }

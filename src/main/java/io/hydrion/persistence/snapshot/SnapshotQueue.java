@@ -45,7 +45,7 @@ final class SnapshotQueue {
 
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition hasBytes = lock.newCondition();
-  private final Condition hasRoom = lock.newCondition();
+  private final Condition notFull = lock.newCondition();
   private final Queue<Chunk> full = new ArrayDeque<>();
   private final Queue<Chunk> spare = new ArrayDeque<>();
   private boolean isReleased;
@@ -70,7 +70,7 @@ final class SnapshotQueue {
 
   /**
    * Adds a piece of at most {@link #PIECE_MAX} bytes, which is not split; waits until there is
-   * room.
+   * space.
    *
    * @return false when the queue is closed
    */
@@ -78,7 +78,7 @@ final class SnapshotQueue {
     lock.lock();
     try {
       while (!isClosed && length > last.bytes.length - last.length && !reuseChunk()) {
-        hasRoom.awaitUninterruptibly();
+        notFull.awaitUninterruptibly();
       }
       if (isClosed) {
         return false;
@@ -120,7 +120,7 @@ final class SnapshotQueue {
       size = isClosed ? 0 : size - chunk.length;
       chunk.length = 0;
       spare.add(chunk);
-      hasRoom.signalAll();
+      notFull.signalAll();
     } finally {
       lock.unlock();
     }
@@ -137,14 +137,14 @@ final class SnapshotQueue {
     }
   }
 
-  /** Closes the queue: nobody waits for room, and nothing can be taken any more. */
+  /** Closes the queue: nobody waits for space, and nothing can be taken any more. */
   void close() {
     lock.lock();
     try {
       isClosed = true;
       size = 0;
       hasBytes.signal();
-      hasRoom.signalAll();
+      notFull.signalAll();
     } finally {
       lock.unlock();
     }
@@ -165,7 +165,6 @@ final class SnapshotQueue {
   /** Makes an empty chunk the last one, if there is one. */
   private boolean reuseChunk() {
     Chunk next = spare.poll();
-
     if (next == null) {
       return false;
     }

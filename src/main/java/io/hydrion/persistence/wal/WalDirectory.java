@@ -26,7 +26,7 @@ import java.util.zip.CRC32C;
  *   checkpoint-POSITION    tells a start to load this snapshot and the segments from there
  * </pre>
  *
- * <p>The last segment may have zeros after its records, as room for more.
+ * <p>The last segment may have zeros after its records, as space for more.
  *
  * <p>Numbers are little-endian. A position counts the bytes of all records with their headers,
  * without the headers of segments.

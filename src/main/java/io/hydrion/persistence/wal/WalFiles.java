@@ -225,8 +225,7 @@ final class WalFiles {
 
   void createDirectory() throws IOException {
     disk.createDirectory(directory);
-    Path parent = directory.getParent();
-    if (parent != null) {
+    if (directory.getParent() instanceof Path parent) {
       disk.syncDirectory(parent);
     }
   }

@@ -136,7 +136,6 @@ final class WalLoader {
     try (Disk.Input in = disk.open(files.segment(first))) {
       size = in.size();
       reader = new WalReader(in, first);
-
       while (reader.next()) {
         if (!reader.isMark()) {
           sink.record(reader.bytes(), reader.offset(), reader.length());

@@ -382,7 +382,7 @@ public final class CommandSpec {
     private final String group;
     private final String since;
     private final int flags;
-    private final String syntax;
+    private String syntax = "";
     private final List<KeySpec> keySpecs = new ArrayList<>();
     private List<String> categories;
     private final Set<CommandTrait> traits = EnumSet.noneOf(CommandTrait.class);
@@ -408,15 +408,13 @@ public final class CommandSpec {
         int arity,
         String group,
         String since,
-        int flags,
-        String syntax) {
+        int flags) {
       this.parent = parent;
       this.name = name;
       this.arity = arity;
       this.group = group;
       this.since = since;
       this.flags = flags;
-      this.syntax = syntax;
       event = name.toLowerCase(Locale.ROOT);
       categories =
           List.of(
@@ -427,6 +425,12 @@ public final class CommandSpec {
                 case "pubsub" -> ""; // follows from the flag
                 default -> group;
               });
+    }
+
+    /** Its arguments, in the language of {@link SyntaxParser}. */
+    public B syntax(String text) {
+      syntax = text;
+      return self();
     }
 
     /** Keys from one position to another; a negative last position counts from the end. */

@@ -19,16 +19,16 @@ public record ChunkName(String given, String shown) {
     if (name.startsWith("=")) {
       return name.substring(1, Math.min(name.length(), SHOWN_MAX));
     } else if (name.startsWith("@")) {
-      int room = SHOWN_MAX - " '...' ".length() - 1;
+      int space = SHOWN_MAX - " '...' ".length() - 1;
       String file = name.substring(1);
-      return file.length() > room ? "..." + file.substring(file.length() - room) : file;
+      return file.length() > space ? "..." + file.substring(file.length() - space) : file;
     }
-    int room = SHOWN_MAX - " [string \"...\"] ".length() - 1;
+    int space = SHOWN_MAX - " [string \"...\"] ".length() - 1;
     int end = 0;
     while (end < name.length() && name.charAt(end) != '\n' && name.charAt(end) != '\r') {
       end++;
     }
-    int shown = Math.min(end, room);
+    int shown = Math.min(end, space);
     String rest = shown < name.length() ? "..." : "";
     return "[string \"" + name.substring(0, shown) + rest + "\"]";
   }

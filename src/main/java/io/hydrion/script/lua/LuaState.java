@@ -111,7 +111,7 @@ public final class LuaState {
     return new LuaTable(account, 0, 0);
   }
 
-  /** A table with room for elements 1 to {@code elements} and for {@code fields} others. */
+  /** A table with space for elements 1 to {@code elements} and for {@code fields} others. */
   public LuaTable newTable(int elements, int fields) {
     return new LuaTable(account, elements, fields);
   }

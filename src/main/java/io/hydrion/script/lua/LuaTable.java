@@ -57,7 +57,7 @@ public final class LuaTable {
   /** Bits of the {@link Metamethod}s that this table is known not to have, as a metatable. */
   private int absent;
 
-  /** A table with room for elements 1 to {@code elements}, and for other fields. */
+  /** A table with space for elements 1 to {@code elements}, and for other fields. */
   LuaTable(MemoryAccount account, int elements, int fields) {
     this.account = account;
     account.charge(this, TABLE_BYTES);
@@ -381,7 +381,7 @@ public final class LuaTable {
     return Integer.SIZE - Integer.numberOfLeadingZeros(n - 1);
   }
 
-  /** Makes room for elements 1 to {@code elements}. */
+  /** Reserves space for elements 1 to {@code elements}. */
   void reserve(int elements) {
     if (elements > array.length) {
       resize(elements, links.length);

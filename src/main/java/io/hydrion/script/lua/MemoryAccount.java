@@ -31,7 +31,7 @@ final class MemoryAccount {
   private final List<Sample> samples = new ArrayList<>();
 
   /** Bytes until the next sample. */
-  private long room = STEP;
+  private long credit = STEP;
 
   /** The bytes of all samples, and of those that have survived a collection. */
   private long sampled;
@@ -66,7 +66,6 @@ final class MemoryAccount {
 
   /** Forgets what earlier programs have allocated, none of which is reachable any more. */
   void clear() {
-
     claim(0);
     samples.clear();
     sampled = 0;
@@ -91,14 +90,14 @@ final class MemoryAccount {
    * @throws LuaError "not enough memory"; the bytes are not counted then
    */
   void charge(Object holder, long bytes) {
-    if (bytes > room) {
-      long steps = Math.ceilDiv(bytes - room, STEP) * STEP;
+    if (bytes > credit) {
+      long steps = Math.ceilDiv(bytes - credit, STEP) * STEP;
       check(steps);
       samples.add(new Sample(holder, steps));
       sampled += steps;
-      room += steps;
+      credit += steps;
     }
-    room -= bytes;
+    credit -= bytes;
   }
 
   /**
@@ -174,6 +173,6 @@ final class MemoryAccount {
 
   /** The estimate, in bytes. */
   long held() {
-    return sampled + STEP - room;
+    return sampled + STEP - credit;
   }
 }

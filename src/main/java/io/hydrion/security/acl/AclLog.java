@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** Records denied requests for ACL LOG and the INFO counters. Thread-safe. */
 public final class AclLog {
   /** Similar refusals within this time share an entry. */
-  private static final long SIMILAR_MS = 60_000;
+  private static final long SIMILAR_MILLIS = 60_000;
 
   /** How many of the newest entries are searched for a similar one. */
   private static final int SEARCHED_MAX = 10;
@@ -110,7 +110,7 @@ public final class AclLog {
     for (int i = 0; i < SEARCHED_MAX && newest.hasNext(); i++) {
       Entry entry = newest.next();
       if (entry.isSimilar(reason, context, object, user)
-          && Math.abs(nowMillis - entry.updatedMillis) <= SIMILAR_MS) {
+          && Math.abs(nowMillis - entry.updatedMillis) <= SIMILAR_MILLIS) {
         newest.remove();
         return entry;
       }

@@ -112,8 +112,7 @@ public final class Users {
         throw ACLFILE.error(
             "Users are defined both in the configuration and in an ACL file: use only one of them");
       }
-      String errors = load();
-      if (errors != null) {
+      if (load() instanceof String errors) {
         throw ACLFILE.error("Aborting startup because of ACL errors: " + errors);
       }
     }
@@ -274,8 +273,7 @@ public final class Users {
    */
   public @Nullable User loginByCertificate(List<String> names, String address) {
     for (String name : names) {
-      User user = byName.get(name);
-      if (user != null && user.rules().isEnabled()) {
+      if (byName.get(name) instanceof User user && user.rules().isEnabled()) {
         return user;
       }
     }
@@ -438,7 +436,6 @@ public final class Users {
       return "Error loading ACLs, opening file '" + name + "': " + OsErrors.text(e);
     }
     StringBuilder errors = new StringBuilder();
-
     int number = 0;
     for (String line : content.split("\n", -1)) {
       number++;

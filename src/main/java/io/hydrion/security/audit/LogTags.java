@@ -41,8 +41,7 @@ public final class LogTags {
 
   /** Passes on the fields of this thread's client, if it has one. */
   public static void describe(BiConsumer<String, String> out) {
-    Source client = CURRENT.get();
-    if (client != null) {
+    if (CURRENT.get() instanceof Source client) {
       client.actor().describe(out);
     }
   }

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends the body of a request to a buffer. */
 final class BodyReader implements BodySink {
-  /** Room after a body, for the rest of its command. */
+  /** Space after a body, for the rest of its command. */
   private static final int TRAILING_BYTES = 2048;
 
-  /** A shorter body gets no such room. */
+  /** A shorter body gets no such space. */
   private static final int TRAILED_MIN = 64 * 1024;
 
   private static final Pattern LENGTH = Pattern.compile("\\d{1,18}");
@@ -145,8 +145,7 @@ final class BodyReader implements BodySink {
   }
 
   private void releaseParked() {
-    ByteBuf released = parked;
-    if (released != null) {
+    if (parked instanceof ByteBuf released) {
       parked = null;
       int capacity = released.capacity();
       released.release();

@@ -4,8 +4,8 @@ import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.PendingLogins;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.server.Backend;
-import io.hydrion.server.resp.SessionAddresses;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -104,8 +104,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       boolean isAdmitted) {
     this.socket = socket;
     clients = backend.context().clientMemory();
-    account =
-        new Session(id, new Output(), from.remote(), from.local(), from.isLoopback(), false, 0);
+    account = new Session(id, new Output(), from, 0);
     account.isHttp = true;
     isSilent = isAdmitted && !backend.context().users().needLogin();
     if (!isSilent) {
@@ -264,8 +263,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
 
   /** A request for a public path has come, as from a probe that keeps its connection. */
   void renewDeadline() {
-    PendingLogins.Login login = account.pendingLogin();
-    if (login != null) {
+    if (account.pendingLogin() instanceof PendingLogins.Login login) {
       login.renew();
     }
   }

@@ -12,7 +12,7 @@ import io.vertx.core.http.HttpServerOptions;
 import io.vertx.ext.web.Router;
 import java.util.List;
 
-/** The HTTP server of one event loop. All loops share the port, and take turns in accepting. */
+/** The HTTP server of one event loop. All loops share the port, and accept round-robin. */
 final class EventLoopServer extends VerticleBase {
   /** A command may be a path. */
   private static final int FIRST_LINE_MAX = 64 * 1024;

@@ -209,7 +209,7 @@ public final class Exchange {
   // ---- the request
 
   /**
-   * Reads the body, and passes it on; refuses one that is too large. There is room for one more
+   * Reads the body, and passes it on; refuses one that is too large. There is space for one more
    * copy of it.
    */
   public void body(Consumer<byte[]> then) {
@@ -294,7 +294,6 @@ public final class Exchange {
       return;
     }
     connection.memory().setWindow(request(), window());
-
     if (isReceivingBody() && !hasEnded) {
       connection.awaitBody();
     }
@@ -343,7 +342,7 @@ public final class Exchange {
     run(commands, true, then);
   }
 
-  /** As above; {@code isConverted} if there has to be room for a copy of the replies. */
+  /** As above; {@code isConverted} if there has to be space for a copy of the replies. */
   public void run(OutputBuffer commands, boolean isConverted, Consumer<OutputBuffer> then) {
     holdInput(reader != null && reader.fills(commands) ? 0 : commands.array().length);
     isRunning = true;

@@ -46,8 +46,7 @@ public final class HttpAuthenticator {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     connection.begin(context.request().version());
     context.addEndHandler(any -> connection.end(context.request()));
-    String query = context.request().query();
-    if (query != null) {
+    if (context.request().query() instanceof String query) {
       var unused = PathCommand.decode(query, true); // refuses malformed escapes
     }
     if (browsers.answers(context)) {

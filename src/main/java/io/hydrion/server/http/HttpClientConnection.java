@@ -6,13 +6,13 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.security.audit.Actor;
 import io.hydrion.security.audit.RequestIds;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.security.tls.TlsPeer;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
-import io.hydrion.server.resp.SessionAddresses;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -57,10 +57,10 @@ public final class HttpClientConnection extends ChannelDuplexHandler
    * other, so a session that a command has changed, by SELECT for example, is not used again.
    */
   /** How long a refused client may keep sending before its connection is closed. */
-  private static final long LINGER_MS = 2000;
+  private static final long LINGER_MILLIS = 2000;
 
   /** How often to check whether a half-closed client has been sent its responses. */
-  private static final long ANSWER_CHECK_MS = 10;
+  private static final long ANSWER_CHECK_MILLIS = 10;
 
   private final Backend backend;
   private final LoopWorkers workers;
@@ -133,9 +133,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
     memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
     memory.report();
-
     if (refusal != null) { // no limit counts it, so it must not stay
-      var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
+      var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     }
     if (backend.tls().encryptsHttp()
         && !backend.tls().accept(ctx.channel(), Tls.Role.HTTP_SERVER, refusal)) {
@@ -146,7 +145,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (ctx.pipeline().get(SslHandler.class) != null) {
       memory().countTls();
     }
-
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
@@ -183,7 +181,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (isRefused && ctx.channel() instanceof SocketChannel socket && !socket.isOutputShutdown()) {
       socket.shutdownOutput();
       var unused =
-          ctx.executor().schedule(() -> ctx.close(promise), LINGER_MS, TimeUnit.MILLISECONDS);
+          ctx.executor().schedule(() -> ctx.close(promise), LINGER_MILLIS, TimeUnit.MILLISECONDS);
     } else {
       ctx.close(promise);
     }
@@ -225,7 +223,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       long seen = isIdle ? begun : -1;
       var unused =
           ctx.executor()
-              .schedule(() -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MS, TimeUnit.MILLISECONDS);
+              .schedule(
+                  () -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
 

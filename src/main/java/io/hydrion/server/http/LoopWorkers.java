@@ -9,7 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /** The worker of each event loop, created when the loop gets its first client. Thread-safe. */
 final class LoopWorkers {
   /** How long one client's commands run before the others of the loop get their turn. */
-  private static final long TURN_NS_MAX = 2_000_000;
+  private static final long TURN_NANOS_MAX = 2_000_000;
 
   private final Backend backend;
   private final Map<EventLoop, Worker> workers = new ConcurrentHashMap<>();
@@ -24,7 +24,7 @@ final class LoopWorkers {
         loop,
         any -> {
           Worker worker = backend.newWorker();
-          worker.setTimeSliceNanos(TURN_NS_MAX);
+          worker.setTimeSliceNanos(TURN_NANOS_MAX);
           return worker;
         });
   }

@@ -28,7 +28,7 @@ public final class OutputBuffer {
   /** A multiple of three, which needs no padding. */
   private static final int BASE64_PIECE = 3 * 1024;
 
-  /** A longer array grows by half: mostly it lacks only the room for some escapes. */
+  /** A longer array grows by half: mostly it lacks only the space for some escapes. */
   private static final int DOUBLED_MAX = 1 << 20;
 
   private byte[] bytes;
@@ -41,7 +41,6 @@ public final class OutputBuffer {
 
   /** Takes over an array whose first bytes have been written. */
   OutputBuffer(byte[] array, int length) {
-
     bytes = array;
     this.length = length;
   }
@@ -140,7 +139,6 @@ public final class OutputBuffer {
       throw outOfMemory();
     }
     byte[] grown = BufferPool.tryTake((int) wanted);
-
     if (grown == null) {
       throw outOfMemory();
     }

@@ -57,7 +57,6 @@ public final class RequestGuard {
     User user = HttpAuthenticator.userOf(context);
     session.login(user);
     session.admittedUser = user.name();
-
     session.requestIds = context.get(IDS);
     session.isCharged = true;
     context.put(SESSION, session);
@@ -200,14 +199,12 @@ public final class RequestGuard {
 
   /** The handler that follows the authenticator. */
   void admit(RoutingContext context) {
-    User user = HttpAuthenticator.findUser(context);
-    if (user != null) {
+    if (HttpAuthenticator.findUser(context) instanceof User user) {
       HttpClientConnection connection = context.get(CONNECTION);
       noteLogin(context, connection);
       RateLimiter limiter = server.rateLimiter();
       if (limiter.isOn() && !isMonitoring(context.request())) {
-        RateLimiter.Refusal refusal = limiter.tryAcquire(connection.ip(), user, 1);
-        if (refusal != null) {
+        if (limiter.tryAcquire(connection.ip(), user, 1) instanceof RateLimiter.Refusal refusal) {
           limiter.report(actorOf(context), null);
           retryAfter(context.response(), refusal.retryMillis());
           throw new HttpException(429, refusal.error());
@@ -219,8 +216,7 @@ public final class RequestGuard {
 
   /** Every request has the credentials; a connection logs in when they are new to it. */
   private void noteLogin(RoutingContext context, HttpClientConnection connection) {
-    Credentials given = HttpAuthenticator.credentialsOf(context);
-    if (given != null) {
+    if (HttpAuthenticator.credentialsOf(context) instanceof Credentials given) {
       long fingerprint = fingerprint(given);
       if (fingerprint != connection.loginFingerprint) {
         connection.loginFingerprint = fingerprint;

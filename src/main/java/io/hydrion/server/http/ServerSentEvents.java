@@ -28,11 +28,11 @@ public final class ServerSentEvents {
         .putHeader("content-type", "text/event-stream")
         .putHeader("cache-control", "no-cache")
         .writeHead();
-    long intervalMs = gateway.backend().settings().get(HTTP_HEARTBEAT_INTERVAL);
+    long intervalMillis = gateway.backend().settings().get(HTTP_HEARTBEAT_INTERVAL);
     Vertx vertx = context.vertx();
     long timer =
         vertx.setPeriodic(
-            intervalMs,
+            intervalMillis,
             any -> {
               if (isAlive.getAsBoolean() && !response.ended() && !response.writeQueueFull()) {
                 response.write(":\n\n");

@@ -3,6 +3,7 @@ package io.hydrion.server.resp;
 import io.hydrion.execution.session.ClientMemory;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import java.util.function.LongSupplier;
 
 /**
@@ -23,7 +24,7 @@ final class LinkMemory extends NoOutput {
     this.clients = clients;
     this.unsent = unsent;
     this.evict = evict;
-    account = new Session(0, this, node, node, false, false, 0);
+    account = new Session(0, this, new SessionAddresses(node, node, false, false), 0);
     account.labels().setName("link-to-node");
   }
 

@@ -82,7 +82,7 @@ final class LinkPool {
     /** Those with unanswered commands, in their order. */
     final Deque<Borrower> borrowers = new ArrayDeque<>();
 
-    int room = AHEAD_MAX;
+    int credit = AHEAD_MAX;
 
     Batch(NodeLink link) {
       this.link = link;
@@ -95,7 +95,7 @@ final class LinkPool {
   private final String node;
   private final Map<ClientOutput, Borrower> borrowers = new HashMap<>();
 
-  /** Those that need a connection; the groups take turns. */
+  /** Those that need a connection; the groups are served round-robin. */
   private final SequencedMap<Group, Deque<Borrower>> waiting = new LinkedHashMap<>();
 
   /** The most recently used is the last. */
@@ -104,7 +104,7 @@ final class LinkPool {
   private int lent;
   private int opening;
 
-  /** Whether a connection could not be opened; clients take turns on the others for a while. */
+  /** Whether a connection could not be opened; clients queue for the others for a while. */
   private boolean isRefused;
 
   private boolean isLendingPlanned;
@@ -175,7 +175,7 @@ final class LinkPool {
     Deque<Borrower> clients = group.getValue();
     Batch batch = new Batch(link);
     lent++;
-    while (batch.room > 0 && !clients.isEmpty()) {
+    while (batch.credit > 0 && !clients.isEmpty()) {
       Borrower client = clients.remove();
       if (!client.unsent.isEmpty()) { // unless they have been evicted
         client.batch = batch;
@@ -195,7 +195,7 @@ final class LinkPool {
       Consumer<@Nullable OwnedBytes> then = next.then;
       Consumer<@Nullable OwnedBytes> answered = reply -> answer(client, batch, then, reply);
       client.unanswered++;
-      batch.room = next.isBrief ? Math.max(0, batch.room - 1) : 0;
+      batch.credit = next.isBrief ? Math.max(0, batch.credit - 1) : 0;
       if (!batch.link.trySend(next.caller, next.epoch, next.bytes, next.count, answered)) {
         loop.execute(() -> answered.accept(null));
       }

@@ -22,13 +22,13 @@ import java.util.function.Consumer;
 final class LoopContext {
 
   /** How long one client's commands run before the others get their turn. */
-  private static final long TURN_NS_MAX = 2_000_000;
+  private static final long TURN_NANOS_MAX = 2_000_000;
 
   /**
    * How long clients whose turn had ended may continue, all together, before sockets are read
    * again.
    */
-  private static final long TURNS_NS_MAX = 4_000_000;
+  private static final long TURNS_NANOS_MAX = 4_000_000;
 
   final Worker worker;
   private final byte[] scratch = new byte[ReadAllocator.SMALL_BYTES];
@@ -41,7 +41,7 @@ final class LoopContext {
    */
   private final Queue<Connection> closing = new ConcurrentLinkedQueue<>();
 
-  private final Queue<Connection> unsent = new ArrayDeque<>();
+  private final Queue<ConnectionOutput> unsent = new ArrayDeque<>();
 
   /*
    * Connections whose turn has ended are queued, and continue between two rounds of reads: so a
@@ -54,7 +54,7 @@ final class LoopContext {
   private boolean isContinuing;
 
   /** Connections whose replies wait for the append log, with one waiter for all of them. */
-  private Set<Connection> held = new LinkedHashSet<>();
+  private Set<ConnectionOutput> held = new LinkedHashSet<>();
 
   private boolean awaits;
 
@@ -76,7 +76,7 @@ final class LoopContext {
     this.worker = worker;
     this.clock = clock;
     this.durability = durability;
-    worker.setTimeSliceNanos(TURN_NS_MAX);
+    worker.setTimeSliceNanos(TURN_NANOS_MAX);
   }
 
   /** The array in which a read of this many bytes is parsed and run. */
@@ -94,7 +94,7 @@ final class LoopContext {
    * Sends a connection's replies once all ready sockets have been read: the first write wakes the
    * client process, and the rest find it awake.
    */
-  void sendLater(Connection connection, Executor loop) {
+  void sendLater(ConnectionOutput connection, Executor loop) {
     if (unsent.isEmpty()) {
       loop.execute(this::sendAll);
     }
@@ -102,7 +102,7 @@ final class LoopContext {
   }
 
   private void sendAll() {
-    for (Connection connection; (connection = unsent.poll()) != null; ) {
+    for (ConnectionOutput connection; (connection = unsent.poll()) != null; ) {
       connection.flush();
     }
     countCycle();
@@ -125,7 +125,8 @@ final class LoopContext {
    * round writes the log, with all changes of the round; a sync covers several rounds. If they may
    * not be sent yet, the connection is notified later.
    */
-  boolean isAcknowledged(Connection connection, long position, ScheduledExecutorService loop) {
+  boolean isAcknowledged(
+      ConnectionOutput connection, long position, ScheduledExecutorService loop) {
     if (durability.isAcknowledged(position)) {
       return true;
     }
@@ -152,7 +153,7 @@ final class LoopContext {
             gather(loop, until);
           } else if ((held.size() == 1 && durability.trySync(heldPosition))
               || durability.whenAcknowledged(heldPosition, new Waiter(loop))) {
-            forHeld(Connection::flushHeld);
+            forHeld(ConnectionOutput::flushHeld);
           }
         },
         0,
@@ -169,15 +170,15 @@ final class LoopContext {
 
     @Override
     public void reached(long position) {
-      notifyHeld(Connection::flushHeld);
+      notifyHeld(ConnectionOutput::flushHeld);
     }
 
     @Override
     public void failed(long position, LogFailure why) {
-      notifyHeld(Connection::dropHeld);
+      notifyHeld(ConnectionOutput::dropHeld);
     }
 
-    private void notifyHeld(Consumer<Connection> action) {
+    private void notifyHeld(Consumer<ConnectionOutput> action) {
       try {
         loop.execute(() -> forHeld(action));
       } catch (RejectedExecutionException e) {
@@ -186,9 +187,9 @@ final class LoopContext {
     }
   }
 
-  private void forHeld(Consumer<Connection> action) {
+  private void forHeld(Consumer<ConnectionOutput> action) {
     awaits = false;
-    Set<Connection> connections = held;
+    Set<ConnectionOutput> connections = held;
     held = new LinkedHashSet<>();
     connections.forEach(action);
   }
@@ -209,7 +210,8 @@ final class LoopContext {
   private void continueTurns(ScheduledExecutorService loop) {
     long began = System.nanoTime();
     Connection connection;
-    while (System.nanoTime() - began < TURNS_NS_MAX && (connection = unfinished.poll()) != null) {
+    while (System.nanoTime() - began < TURNS_NANOS_MAX
+        && (connection = unfinished.poll()) != null) {
       connection.continueTurn();
     }
     isContinuing = !unfinished.isEmpty();

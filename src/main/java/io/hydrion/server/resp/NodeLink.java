@@ -177,7 +177,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
             1,
             this::checkAccepted);
       }
-      if (caller.writer() != writer) { // an older node refuses this, and only NOLOOP suffers
+      if (caller.writer() != writer) {
         writer = caller.writer();
         add(command("REPLCONF", "cluster-writer", Long.toString(writer)), 1, reply -> {});
       }
@@ -390,7 +390,6 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private byte @Nullable [] allocate(int bytes, boolean isPooled) {
-
     return isPooled ? BufferPool.tryTakeTight(bytes) : Heap.tryBytes(bytes);
   }
 

@@ -61,7 +61,7 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   private EventLoop loop(ClientOutput output) {
-    return output instanceof Connection client ? client.eventLoop() : otherClientsLoop;
+    return output instanceof ConnectionOutput client ? client.eventLoop() : otherClientsLoop;
   }
 
   private Key key(ForwardedClient caller, Node to) {

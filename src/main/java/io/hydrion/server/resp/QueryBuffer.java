@@ -225,7 +225,8 @@ final class QueryBuffer {
     } else if (decision == Decision.REFUSED) {
       // Its commands cannot be told apart from what follows.
       context.clientMemory().countEvicted();
-      LOG.warn("Closing client {}: work-memory has no room for its request", session.address());
+      LOG.warn(
+          "Closing client {}: work-memory has too little left for its request", session.address());
       session.output().send(Bytes.of("-" + NoMemoryException.WORK_ERROR + "\r\n"));
       session.output().close(true);
     }

@@ -6,9 +6,9 @@ import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
 
 /**
- * The read buffers of one connection: small ones for pipelines, so that clients take turns often,
- * larger ones while the client sends longer values, and for a large argument its own span. Belongs
- * to the connection's event loop.
+ * The read buffers of one connection: small ones for pipelines, so that the loop switches between
+ * clients often, larger ones while the client sends longer values, and for a large argument its own
+ * span. Belongs to the connection's event loop.
  */
 final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   static final int SMALL_BYTES = 32 * 1024;

@@ -109,7 +109,7 @@ final class ReplyQueue {
    *
    * @param isConfirmed otherwise errors take their place
    * @return false when one of them cannot become an error: it has been sent in part, or the heap
-   *     has no room
+   *     has no memory
    */
   boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
     boolean worked = true;

@@ -19,6 +19,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.config.value.Transport;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
@@ -155,14 +156,12 @@ public final class RespServer implements AutoCloseable {
   /** Accepts connections on all configured addresses, the ports and the Unix socket. */
   public void listen() throws IOException {
     listenTcp(settings.isEphemeral(PORT));
-    String path = settings.getOrNull(UNIXSOCKET);
-    if (path != null && !path.isEmpty()) {
+    if (settings.getOrNull(UNIXSOCKET) instanceof String path && !path.isEmpty()) {
       listenUnix(settings.resolve(path));
     }
     if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind
       settings.update(PORT, Integer.toString(port));
     }
-
     settings.onChange(BIND, s -> relisten("Failed to bind to specified addresses."));
     ApplyHook portHook = s -> relisten("Unable to listen on this port. Check server logs.");
     settings.onChange(PORT, portHook);
@@ -234,7 +233,7 @@ public final class RespServer implements AutoCloseable {
   /** Closes the connections of clients, but not those of other servers, and waits for that. */
   public void cutConnections() {
     for (Session session : backend.context().sessions().all()) {
-      if (session.output() instanceof Connection connection
+      if (session.output() instanceof ConnectionOutput connection
           && session.peer() == Session.Peer.CLIENT) {
         connection.close(false);
       }
@@ -384,7 +383,6 @@ public final class RespServer implements AutoCloseable {
       if (isTls) {
         channel.pipeline().addLast(new CloseOnError());
       }
-
       refuse(channel, refusal);
     } else if (isTls) {
       TlsMeter.install(channel);
@@ -406,7 +404,8 @@ public final class RespServer implements AutoCloseable {
     try {
       closeIdle();
       for (Session session : backend.context().sessions().all()) {
-        if (session.output() instanceof Connection connection && connection.pendingBytes() > 0) {
+        if (session.output() instanceof ConnectionOutput connection
+            && connection.pendingBytes() > 0) {
           connection.execute(connection::checkOutput);
         }
       }
@@ -456,7 +455,7 @@ public final class RespServer implements AutoCloseable {
           && !session.isBlocked()
           && !session.isServedInBackground()
           && !session.subscriptions().isSubscribed()
-          && !session.isMonitor()
+          && !session.modes().isMonitor
           && session.peer() == Session.Peer.CLIENT) {
         LOG.debug("Closing idle client {}", session.address());
         session.output().close(false);

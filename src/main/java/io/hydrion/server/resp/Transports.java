@@ -40,8 +40,7 @@ enum Transports {
           case NIO -> NIO;
           case AUTO -> Epoll.isAvailable() ? EPOLL : NIO;
         };
-    Throwable obstacle = transport.unavailability();
-    if (obstacle != null) {
+    if (transport.unavailability() instanceof Throwable obstacle) {
       String name = wanted.name().toLowerCase(Locale.ROOT);
       throw TRANSPORT.error("transport " + name + " is not available: " + obstacle);
     }

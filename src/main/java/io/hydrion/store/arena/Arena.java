@@ -171,7 +171,7 @@ public final class Arena {
   /**
    * Returns the address of a block of at least this many bytes; its content is undefined.
    *
-   * @throws NoMemoryException when there is no room for it; nothing has changed then
+   * @throws NoMemoryException when there is no memory for it; nothing has changed then
    */
   public int allocate(int bytes) {
     int size = blockBytes(bytes);
@@ -384,7 +384,7 @@ public final class Arena {
     span.release();
   }
 
-  /** Moves a chunk to a new span; false when there is no room. */
+  /** Moves a chunk to a new span; false when there is no memory. */
   private boolean move(ArenaChunk chunk) {
     Span target = slabs.tryAllocate(chunk.span.length());
     if (target != null) {
@@ -452,7 +452,7 @@ public final class Arena {
   }
 
   /**
-   * Moves a block if its chunk is being evacuated and there is room elsewhere.
+   * Moves a block if its chunk is being evacuated and there is space elsewhere.
    *
    * @return its address, which the caller stores wherever the old one was
    */

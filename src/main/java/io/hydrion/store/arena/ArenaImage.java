@@ -90,11 +90,11 @@ public final class ArenaImage {
 
   private boolean savePage(Span chunk, int at) {
     if (savedPages == saved.size() * PAGES_PER_SPAN) {
-      Span room = slabs.tryAllocate(PAGES_PER_SPAN * PAGE);
-      if (room == null) {
+      Span fresh = slabs.tryAllocate(PAGES_PER_SPAN * PAGE);
+      if (fresh == null) {
         return false;
       }
-      saved.add(room);
+      saved.add(fresh);
     }
     Span to = saved.getLast();
     int length = Math.min(PAGE, chunk.length() - at);

@@ -51,11 +51,6 @@ public final class DedicatedArenas {
     return sum;
   }
 
-  /** No arena has a higher number. */
-  public int highest() {
-    return arenas.length;
-  }
-
   public void forEach(Consumer<Arena> action) {
     for (Arena arena : arenas) {
       if (arena != null) {

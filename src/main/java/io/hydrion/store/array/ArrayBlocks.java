@@ -208,7 +208,7 @@ final class ArrayBlocks {
    * Sets the element with an index; its bytes must not be in this array's memory.
    *
    * @return whether there was none
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   boolean put(long index, ByteBuffer a, int off, int len) {
     if (len <= NEAR_MAX) {
@@ -275,7 +275,6 @@ final class ArrayBlocks {
     int more = from == null ? 0 : 1;
     int left = n - gone + more;
     int grows = len - (end - start);
-
     byte[] to = draft();
     Bytes.putLong(to, 0, from == null ? bits & ~range : bits | range);
     Buffers.copy(a, at + HEAD, to, HEAD, 2 * first);
@@ -310,7 +309,6 @@ final class ArrayBlocks {
     freeFar(first, gone);
     if (target != block) {
       overflow.free(block, old);
-
       Buffers.putInt(tree.bytes(), tree.value(), target);
     }
     Buffers.copy(by, 0, overflow.chunk(target), overflow.offset(target), n);

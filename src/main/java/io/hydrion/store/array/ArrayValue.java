@@ -105,7 +105,7 @@ public final class ArrayValue extends AggregateValue {
    * Sets the element with an index, which is not -1. Its bytes must not be in this array's memory.
    *
    * @return whether there was none
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public boolean put(long index, ByteBuffer a, int off, int len) {
     if (keyEntry.exists()) {

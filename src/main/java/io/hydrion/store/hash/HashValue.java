@@ -349,7 +349,7 @@ public final class HashValue extends CellMap {
     if (at != keyEntry.fieldsExpireAt()) {
       try {
         partition.setFieldsExpiry(keyEntry, at);
-      } catch (NoMemoryException full) { // it will be swept in vain
+      } catch (NoMemoryException full) { // its next sweep will have no effect
       }
     }
   }

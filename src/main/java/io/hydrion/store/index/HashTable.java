@@ -268,7 +268,7 @@ public abstract class HashTable {
     return Math.min(SLOTS_MAX, cells + SLOTS_STEP - 1 & -SLOTS_STEP);
   }
 
-  /** Appends a cell, for which there must be room, and returns its position in the array. */
+  /** Appends a cell, for which there must be space, and returns its position in the array. */
   private int append(ByteBuffer a, int at, int tag, int bytes) {
     int cells = cells(a, at);
     int slots = slots(a, at);
@@ -468,7 +468,7 @@ public abstract class HashTable {
   /**
    * Adds a cell for a key known to be absent; the caller must write the payload at once.
    *
-   * @throws NoMemoryException when there is no room; the table is unchanged then
+   * @throws NoMemoryException when there is no memory; the table is unchanged then
    */
   public void insert(long ofHash, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
@@ -508,7 +508,7 @@ public abstract class HashTable {
    * Changes the payload length of an existing key's cell; the caller must write the whole payload
    * at once, including the key. The key must not be in the table's memory.
    *
-   * @throws NoMemoryException when there is no room; the table is unchanged then
+   * @throws NoMemoryException when there is no memory; the table is unchanged then
    */
   void resize(long ofHash, ByteBuffer key, int off, int len, int payload) {
     int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
@@ -704,7 +704,7 @@ public abstract class HashTable {
     return upper;
   }
 
-  /** The directory for the halves of the current page, with room for both. */
+  /** The directory for the halves of the current page, with space for both. */
   private int directoryForSplit(boolean isBelow, int oldBits) {
     if (isBelow) {
       int address = newDirectory(1);
@@ -782,7 +782,7 @@ public abstract class HashTable {
     shrinkPage(0);
   }
 
-  /** Moves the current page to a smaller block if it is half empty, leaving room for a cell. */
+  /** Moves the current page to a smaller block if it is half empty, leaving space for a cell. */
   private void shrinkPage(int cellBytes) {
     int cells = cells(chunk, base);
     int data = dataBytes(chunk, base) + cellBytes;

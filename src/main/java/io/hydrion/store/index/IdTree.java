@@ -126,7 +126,7 @@ public final class IdTree {
     Buffers.putShort(overflow.chunk(node), overflow.offset(node), n);
   }
 
-  private int room(int node) {
+  private int capacity(int node) {
     return Buffers.getShort(overflow.chunk(node), overflow.offset(node) + 2);
   }
 
@@ -146,7 +146,7 @@ public final class IdTree {
   }
 
   private void freeNode(int address, int level) {
-    overflow.free(address, nodeBytes(level, room(address)));
+    overflow.free(address, nodeBytes(level, capacity(address)));
   }
 
   private int entryAt(int node, int level, int slot) {
@@ -334,7 +334,7 @@ public final class IdTree {
    * Adds an ID, or finds an existing one, and moves the cursor there; the caller writes the value.
    *
    * @return whether the ID is new
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public boolean insert(long ms, long seq) {
     if (root() == 0) {
@@ -353,7 +353,7 @@ public final class IdTree {
         descend(ms, seq);
         return true;
       }
-      if (count == room(nodes[0])) {
+      if (count == capacity(nodes[0])) {
         resizeRootLeaf(count * 2);
       }
     }
@@ -362,7 +362,7 @@ public final class IdTree {
     return true;
   }
 
-  /** Inserts an entry into a node that has room, and writes its ID. */
+  /** Inserts an entry into a node that has space, and writes its ID. */
   private void open(int node, int level, int slot, long ms, long seq) {
     ByteBuffer a = overflow.chunk(node);
     int at = entryAt(node, level, slot);
@@ -449,11 +449,11 @@ public final class IdTree {
       for (; made < levels; made++) {
         fresh[made] = newNode(made, NODE_MAX);
       }
-    } catch (NoMemoryException noRoom) {
+    } catch (NoMemoryException noSpace) {
       for (int level = 0; level < made; level++) {
         freeNode(fresh[level], level);
       }
-      throw noRoom;
+      throw noSpace;
     }
     return fresh;
   }
@@ -504,10 +504,10 @@ public final class IdTree {
         nodes[level - 1] = child;
         collapseRoot(child, count(child), level - 1);
       }
-    } else if (room(node) > NODE_MIN && n <= room(node) / 4) {
+    } else if (capacity(node) > NODE_MIN && n <= capacity(node) / 4) {
       try {
         nodes[0] = node;
-        resizeRootLeaf(room(node) / 2);
+        resizeRootLeaf(capacity(node) / 2);
       } catch (NoMemoryException full) { // it stays as it is
       }
     }
@@ -590,7 +590,8 @@ public final class IdTree {
   private void relocatePath(DefragCursor cursor) {
     int height = height();
     for (int level = height; level >= 0; level--) {
-      nodes[level] = overflow.relocate(nodes[level], nodeBytes(level, room(nodes[level])), cursor);
+      nodes[level] =
+          overflow.relocate(nodes[level], nodeBytes(level, capacity(nodes[level])), cursor);
       if (level == height) {
         setRoot(nodes[level], height);
       } else {
@@ -612,7 +613,7 @@ public final class IdTree {
       int node, int level, long lowMs, long lowSeq, long highMs, long highSeq, long[] seen) {
     ByteBuffer a = overflow.chunk(node);
     int n = count(node);
-    boolean sound = n > 0 && n <= room(node);
+    boolean sound = n > 0 && n <= capacity(node);
     for (int i = 0; i < n && sound; i++) {
       int at = entryAt(node, level, i);
       boolean free = level > 0 && i == 0;

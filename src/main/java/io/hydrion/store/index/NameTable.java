@@ -13,12 +13,12 @@ import java.nio.ByteBuffer;
  */
 public final class NameTable {
   /*
-   * The table is one arena block: room for addresses (4), number of addresses (4), the addresses.
+   * The table is one arena block: space for addresses (4), number of addresses (4), the addresses.
    * Where it lies is kept in a field of the value's root or of a block of it; 0 when it is empty.
    * A block with a name begins with the name's length (4); the name lies at a fixed offset.
    */
   private static final int HEAD = 8;
-  private static final int ROOM_MIN = 4;
+  private static final int CAPACITY_MIN = 4;
 
   private final OverflowBlocks overflow;
   private final int nameOffset;
@@ -103,7 +103,7 @@ public final class NameTable {
 
   /**
    * Creates a block with a name at a rank, with all other bytes 0. Nothing has changed when there
-   * is no room.
+   * is no memory.
    */
   public int add(int rank, ByteBuffer name, int off, int len) {
     if (len > Arena.BLOCK_MAX - nameOffset) {
@@ -135,18 +135,18 @@ public final class NameTable {
   private void ensureCapacity() {
     int old = table();
     int n = size();
-    int room = old == 0 ? 0 : Buffers.getInt(overflow.chunk(old), overflow.offset(old));
-    if (n < room) {
+    int capacity = old == 0 ? 0 : Buffers.getInt(overflow.chunk(old), overflow.offset(old));
+    if (n < capacity) {
       return;
     }
-    resize(old, n, Math.max(ROOM_MIN, room * 2));
+    resize(old, n, Math.max(CAPACITY_MIN, capacity * 2));
   }
 
-  private void resize(int old, int n, int room) {
-    int table = overflow.allocate(HEAD + 4 * room);
+  private void resize(int old, int n, int capacity) {
+    int table = overflow.allocate(HEAD + 4 * capacity);
     ByteBuffer t = overflow.chunk(table);
     int head = overflow.offset(table);
-    Buffers.putInt(t, head, room);
+    Buffers.putInt(t, head, capacity);
     Buffers.putInt(t, head + 4, n);
     if (old != 0) {
       Buffers.copy(overflow.chunk(old), overflow.offset(old) + HEAD, t, head + HEAD, 4 * n);
@@ -174,13 +174,13 @@ public final class NameTable {
     Buffers.copy(t, place + 4, t, place, 4 * (n - rank));
     Buffers.putInt(t, head + 4, n);
     overflow.free(named, nameOffset + nameLength(named));
-    int room = Buffers.getInt(t, head);
+    int capacity = Buffers.getInt(t, head);
     if (n == 0) {
       freeTable(table);
       setTable(0);
-    } else if (room > ROOM_MIN && n <= room / 4) {
+    } else if (capacity > CAPACITY_MIN && n <= capacity / 4) {
       try {
-        resize(table, n, room / 2);
+        resize(table, n, capacity / 2);
       } catch (NoMemoryException full) { // it stays as it is
       }
     }

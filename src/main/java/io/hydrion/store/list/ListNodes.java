@@ -327,7 +327,7 @@ final class ListNodes {
   void push(ByteBuffer a, int off, int n, boolean front) {
     int need = ListElements.size(n);
     int to = front ? first() : last();
-    if (to == 0 || !hasRoom(to, need, front)) {
+    if (to == 0 || !hasSpace(to, need, front)) {
       to = extend(to, need, front);
     }
     ByteBuffer chunk = overflow.chunk(to);
@@ -345,17 +345,17 @@ final class ListNodes {
     addSize(1);
   }
 
-  private boolean hasRoom(int inNode, int need, boolean front) {
+  private boolean hasSpace(int inNode, int need, boolean front) {
     ByteBuffer a = overflow.chunk(inNode);
     int base = overflow.offset(inNode);
-    int room =
+    int space =
         front
             ? Buffers.getInt(a, base + START) - HEAD
             : Buffers.getInt(a, base + CAPACITY) - Buffers.getInt(a, base + END);
-    return room >= need && Buffers.getInt(a, base + COUNT) < countMax;
+    return space >= need && Buffers.getInt(a, base + COUNT) < countMax;
   }
 
-  /** Makes room at an end of the list, in the existing node or a new one; returns that node. */
+  /** Reserves space at an end of the list, in the existing node or a new one; returns that node. */
   private int extend(int old, int need, boolean front) {
     if (old != 0 && fits(old, need)) {
       int capacity = get(old, CAPACITY);
@@ -382,7 +382,9 @@ final class ListNodes {
     return (int) Math.max(HEAD + (long) need, Math.min(wanted, bytesMax));
   }
 
-  /** Where to put a node's elements so that there is room at one end, and possibly at the other. */
+  /**
+   * Where to put a node's elements so that there is space at one end, and possibly at the other.
+   */
   private static int startFor(int capacity, int used, int need, boolean front, boolean both) {
     int free = capacity - HEAD - used;
     int other = both ? Math.min(free / 4, free - need) : 0;
@@ -424,7 +426,7 @@ final class ListNodes {
   /**
    * Changes the number of bytes at a position in a node, moving the shorter side.
    *
-   * @return the new position of the bytes, or -1 when there is no room
+   * @return the new position of the bytes, or -1 when there is no space
    */
   private int resize(int inNode, int place, int old, int n) {
     ByteBuffer a = overflow.chunk(inNode);
@@ -434,15 +436,15 @@ final class ListNodes {
     int more = n - old;
     int before = place - start;
     int behind = end - place - old;
-    boolean roomBefore = start - HEAD >= more;
-    boolean roomBehind = Buffers.getInt(a, base + CAPACITY) - end >= more;
-    if (roomBefore && (before < behind || !roomBehind)) {
+    boolean spaceBefore = start - HEAD >= more;
+    boolean spaceBehind = Buffers.getInt(a, base + CAPACITY) - end >= more;
+    if (spaceBefore && (before < behind || !spaceBehind)) {
       Buffers.copy(a, base + start, a, base + start - more, before);
       Buffers.putInt(a, base + START, start - more);
       overflow.wipe(inNode, start, start - more);
       return place - more;
     }
-    if (roomBehind) {
+    if (spaceBehind) {
       int from = base + place + old;
       Buffers.copy(a, from, a, from + more, behind);
       Buffers.putInt(a, base + END, end + more);
@@ -452,7 +454,7 @@ final class ListNodes {
     return -1;
   }
 
-  /** Makes room at a position in a node that has enough or may grow, and selects it. */
+  /** Reserves space at a position in a node that has enough or may grow, and selects it. */
   private void open(int inNode, int place, int old, int n) {
     int to = resize(inNode, place, old, n);
     node = inNode;
@@ -465,7 +467,7 @@ final class ListNodes {
     at = to;
   }
 
-  /** Writes an element where room has been made for it. */
+  /** Writes an element where space has been reserved for it. */
   private void write(ByteBuffer a, int off, int n) {
     ListElements.put(overflow.chunk(node), overflow.offset(node) + at, a, off, n);
     length = n;
@@ -723,15 +725,15 @@ final class ListNodes {
     try {
       for (int from = first(); from != 0; from = get(from, NEXT)) {
         int used = used(from);
-        int room = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
-        int copy = to.insertNode(to.last(), 0, HEAD + used + room, HEAD + room / 2);
+        int space = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
+        int copy = to.insertNode(to.last(), 0, HEAD + used + space, HEAD + space / 2);
         Buffers.copy(
             overflow.chunk(from),
             overflow.offset(from) + get(from, START),
             to.overflow.chunk(copy),
-            to.overflow.offset(copy) + HEAD + room / 2,
+            to.overflow.offset(copy) + HEAD + space / 2,
             used);
-        to.put(copy, END, HEAD + room / 2 + used);
+        to.put(copy, END, HEAD + space / 2 + used);
         to.put(copy, COUNT, get(from, COUNT));
       }
     } catch (NoMemoryException full) {

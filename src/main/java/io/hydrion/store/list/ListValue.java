@@ -217,7 +217,7 @@ public final class ListValue extends AggregateValue {
     ListElements.put(record(), keyEntry.valueOffset + place, a, off, len);
   }
 
-  /** Changes the number of bytes at a position in a packed value, unless there is no room. */
+  /** Changes the number of bytes at a position in a packed value, unless there is no space. */
   private void resizePacked(int place, int old, int n) {
     int whole = keyEntry.exists() ? keyEntry.valueLength : HEAD;
     int behind = whole - place - old;

@@ -27,7 +27,7 @@ public interface ObjectValue extends Value {
 
   /**
    * The content as it is now, for a snapshot to save on another thread while this one changes. Only
-   * large objects are asked. If the heap has no room for that, this throws a {@code
+   * large objects are asked. If the heap is too full for that, this throws a {@code
    * NoMemoryException}, and the object is saved under the lock.
    */
   default ObjectValue capture() {

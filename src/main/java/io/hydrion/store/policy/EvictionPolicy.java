@@ -34,7 +34,7 @@ public interface EvictionPolicy {
     /** When it expires; {@link Long#MAX_VALUE}: never. */
     long expireAt();
 
-    /** About how much room its eviction frees, in bytes; at least 1. */
+    /** About how much space its eviction frees, in bytes; at least 1. */
     long bytes();
   }
 

@@ -32,8 +32,7 @@ public final class ConsumerGroup {
    *
    * The tree of times orders the pending entries by their last delivery, then by a number that
    * grows with their IDs: the next free one, starting at keyOf(id). Its value is the ID (16). Only
-   * XREADGROUP's CLAIM needs this tree, so it is built on first use, and dropped when there is no
-   * room for it.
+   * XREADGROUP's CLAIM needs this tree, so it is built on first use, and dropped when there is no memory for it.
    */
   private static final int CONSUMERS = 4;
   private static final int LAST_ID = 8;
@@ -339,7 +338,7 @@ public final class ConsumerGroup {
         indexTime();
       }
       if (!hasTimes()) {
-        throw new NoMemoryException("no room for the times of pending entries");
+        throw new NoMemoryException("no memory for the times of pending entries");
       }
     }
     return times.first();
@@ -402,7 +401,7 @@ public final class ConsumerGroup {
 
   /**
    * Adds a pending entry for a consumer, replacing any other consumer's. Nothing has changed when
-   * there is no room.
+   * there is no memory.
    */
   public void addPending(long ms, long seq, int consumer, long at, long deliveryCount) {
     if (!pending.insert(ms, seq)) {

@@ -135,7 +135,6 @@ final class StreamBlock {
       return false;
     }
     place += Varint.size(n);
-
     for (int i = first; i < first + words; i += 2) {
       int length = (int) Varint.get(a, place);
       place += Varint.size(length);
@@ -204,7 +203,7 @@ final class StreamBlock {
     return place + length;
   }
 
-  /** Appends an entry, for which there must be room. */
+  /** Appends an entry, for which there must be space. */
   static void append(
       ByteBuffer a,
       int at,

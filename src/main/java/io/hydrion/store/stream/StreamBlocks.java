@@ -41,8 +41,8 @@ public final class StreamBlocks {
   static final int DELETED_ID = FIRST_ID + 16;
   static final int ROOT_END = DELETED_ID + 16;
 
-  /** Up to this size, a new block gets as much room as the previous one has needed. */
-  private static final int ROOM_AHEAD_MAX = 8192;
+  /** Up to this size, a new block gets as much space as the previous one has needed. */
+  private static final int PREALLOCATED_MAX = 8192;
 
   private final OverflowBlocks overflow;
   private final IdTree tree;
@@ -95,7 +95,7 @@ public final class StreamBlocks {
    * Appends an entry, whose ID must be above all others.
    *
    * @param words the number of ranges, fields and values in turn, starting at {@code first}
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no space; nothing has changed then
    */
   void append(Settings limits, long ms, long seq, ByteRanges from, int first, int words) {
     int last = lastBlock();
@@ -189,7 +189,7 @@ public final class StreamBlocks {
     int last = lastBlock();
     if (last != 0) {
       int used = Buffers.getInt(overflow.chunk(last), overflow.offset(last) + StreamBlock.USED);
-      needed = Math.max(needed, Math.min(used, ROOM_AHEAD_MAX));
+      needed = Math.max(needed, Math.min(used, PREALLOCATED_MAX));
     }
     int size = Arena.blockBytes((int) needed);
     int block = overflow.allocate(size);
@@ -211,7 +211,7 @@ public final class StreamBlocks {
     Buffers.putInt(tree.bytes(), tree.value(), block);
   }
 
-  /** Frees the unused room of a block. */
+  /** Frees the unused space of a block. */
   private void trimBlock(int block) {
     ByteBuffer a = overflow.chunk(block);
     int at = overflow.offset(block);
@@ -219,7 +219,7 @@ public final class StreamBlocks {
     if (Arena.blockBytes(used) < Buffers.getInt(a, at + StreamBlock.BYTES)) {
       try {
         moveBlock(block, used);
-      } catch (NoMemoryException full) { // it keeps its room
+      } catch (NoMemoryException full) { // it keeps its space
       }
     }
   }
@@ -380,13 +380,13 @@ public final class StreamBlocks {
       int block = address(at);
       int live = StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block));
       boolean isWhole = byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length;
-      long blockMs = at.ms();
+      long blockMillis = at.ms();
       long blockSeq = at.seq();
       deleted += trimWithin(block, byId, length, ms, seq, trimming);
       if (isWhole && StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block)) == 0) {
-        tree.find(blockMs, blockSeq);
+        tree.find(blockMillis, blockSeq);
         dropBlock(block);
-        more = at.ceiling(blockMs, blockSeq);
+        more = at.ceiling(blockMillis, blockSeq);
       } else {
         compact(block);
         more = isWhole && at.next();

@@ -180,14 +180,14 @@ public final class StreamProducers {
    * Stores a producer's idempotent ID for an entry. The ID must be new. It replaces another one of
    * the producer for that entry. If there are too many IDs, the oldest is removed.
    *
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public void add(
       ByteBuffer of, int ofAt, int ofLen, ByteBuffer id, int at, int len, long ms, long seq) {
     add(of, ofAt, ofLen, id, at, len, ms, seq, () -> {});
   }
 
-  /** As above, together with a change that may find no room either: both happen, or neither. */
+  /** As above, together with a change that may find no memory either: both happen, or neither. */
   public void add(NewId next, long ms, long seq, Runnable change) {
     boolean isFirst = !exists();
     if (isFirst) {

@@ -157,7 +157,7 @@ public final class StreamValue extends AggregateValue {
    * Appends an entry, whose ID must be above the last one; creates the stream if necessary.
    *
    * @param words the number of ranges, fields and values in turn, starting at {@code first}
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public void append(long ms, long seq, ByteRanges from, int first, int words) {
     if (keyEntry.exists()) {
@@ -283,7 +283,7 @@ public final class StreamValue extends AggregateValue {
   /**
    * Creates a group, whose name must be new, and the stream if necessary.
    *
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   public ConsumerGroup createGroup(
       ByteBuffer name, int off, int len, long ms, long seq, long read) {

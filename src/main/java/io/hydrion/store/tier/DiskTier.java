@@ -208,8 +208,7 @@ public final class DiskTier {
 
   /** Stores some bytes followed by others. After a failure, the key has no value. */
   public void put(byte[] key, byte[] head, byte[] rest, int off, int len) {
-    TierException failure = writeFailure();
-    if (failure != null) {
+    if (writeFailure() instanceof TierException failure) {
       throw failure;
     }
     int length = head.length + len;
@@ -340,8 +339,7 @@ public final class DiskTier {
 
   private void requireCaughtUp() throws IOException {
     catchUp();
-    TierException failure = writeFailure;
-    if (failure != null) {
+    if (writeFailure instanceof TierException failure) {
       throw new IOException(failure.getMessage(), failure);
     }
   }

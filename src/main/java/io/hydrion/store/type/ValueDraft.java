@@ -17,8 +17,8 @@ import io.hydrion.util.Slots;
 
 /**
  * A value that is built separately from all keys, so that it can be stored in one step once it is
- * complete. Until then it does not count towards maxmemory, though the heap must have room. Belongs
- * to the thread that created it.
+ * complete. Until then it does not count towards maxmemory, though the heap must have space.
+ * Belongs to the thread that created it.
  */
 public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   private final Shard alone;

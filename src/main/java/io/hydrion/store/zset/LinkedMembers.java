@@ -124,7 +124,7 @@ final class LinkedMembers {
   /**
    * Adds a member known to be absent, and makes it the current one.
    *
-   * @throws NoMemoryException when there is no room; nothing has changed then
+   * @throws NoMemoryException when there is no memory; nothing has changed then
    */
   void insert(ByteBuffer a, int off, int len, double score) {
     int block = newBlock(a, off, len, score);
@@ -177,7 +177,6 @@ final class LinkedMembers {
       tree.freeMember(fresh);
       throw full;
     }
-
     table.setCell(fresh);
     tree.remove(old);
     tree.freeMember(old);
@@ -193,7 +192,7 @@ final class LinkedMembers {
       tree.insert(address);
     } catch (NoMemoryException full) {
       ScoredMember.put(bytes(), offset(), old, a, off, len);
-      tree.insert(address); // there is room, since it has just been removed
+      tree.insert(address); // there is space, since it has just been removed
       throw full;
     }
   }
@@ -294,7 +293,7 @@ final class LinkedMembers {
   /**
    * Fills this set, which must be empty.
    *
-   * @throws NoMemoryException when there is no room; the set is empty then
+   * @throws NoMemoryException when there is no memory; the set is empty then
    */
   void build(long members, ScoredSource source) {
     RankTreeBuilder builder = new RankTreeBuilder(tree, overflow, members);

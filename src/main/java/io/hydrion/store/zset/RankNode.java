@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 final class RankNode {
   /*
    * 1 byte    0: a leaf, 1: an inner node
-   * 1 byte    capacity: how many entries or children there is room for
+   * 1 byte    capacity: how many entries or children there is space for
    * 1 byte    how many there are
    * 4 bytes   at 4: of a leaf the address of the one before it, 0 when there is none
    * 4 bytes   at 8: of a leaf the address of the next
@@ -158,7 +158,7 @@ final class RankNode {
     }
   }
 
-  /** Makes room for one more, or closes the gap after a removal. */
+  /** Reserves space for one more, or closes the gap after a removal. */
   static void shift(ByteBuffer a, int at, int from, int by) {
     int count = count(a, at);
     copy(a, at, from, a, at, from + by, count - from);

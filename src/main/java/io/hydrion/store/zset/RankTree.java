@@ -350,7 +350,7 @@ final class RankTree {
   /**
    * Adds an entry for a member whose block has been written but is not in the tree yet.
    *
-   * @throws NoMemoryException when there is no room; the tree is unchanged then
+   * @throws NoMemoryException when there is no memory; the tree is unchanged then
    */
   void insert(int address) {
     ByteBuffer block = overflow.chunk(address);

@@ -53,7 +53,7 @@ final class RankTreeBuilder {
   /**
    * Adds the next member, whose block has been written.
    *
-   * @throws NoMemoryException when there is no room; the caller must then call {@link #freeAll},
+   * @throws NoMemoryException when there is no memory; the caller must then call {@link #freeAll},
    *     which also frees this member if {@link #isAdded}
    */
   void append(int address) {

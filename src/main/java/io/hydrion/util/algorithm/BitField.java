@@ -80,17 +80,17 @@ public final class BitField {
     }
     long min = -max - 1;
     // These may wrap around for a value that is out of range, and Redis's reply depends on that.
-    long room = max - value;
-    long roomBelow = min - value;
+    long headroom = max - value;
+    long headroomBelow = min - value;
     boolean narrow = bits != 64;
     if (value > max
-        || (narrow && increment > room)
-        || (value >= 0 && increment > 0 && increment > room)) {
+        || (narrow && increment > headroom)
+        || (value >= 0 && increment > 0 && increment > headroom)) {
       return 1;
     }
     return value < min
-            || (narrow && increment < roomBelow)
-            || (value < 0 && increment < 0 && increment < roomBelow)
+            || (narrow && increment < headroomBelow)
+            || (value < 0 && increment < 0 && increment < headroomBelow)
         ? -1
         : 0;
   }

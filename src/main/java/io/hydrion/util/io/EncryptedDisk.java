@@ -260,8 +260,8 @@ public final class EncryptedDisk implements Disk {
       if (hasTail) {
         cutTail();
       }
-      int room = Math.min(BATCH, len / LENGTH_MAX + 1) * CipherFrame.SIZE_MAX;
-      buffer = buffer.capacity() < room ? ByteBuffer.allocate(room) : buffer.clear();
+      int needed = Math.min(BATCH, len / LENGTH_MAX + 1) * CipherFrame.SIZE_MAX;
+      buffer = buffer.capacity() < needed ? ByteBuffer.allocate(needed) : buffer.clear();
       hasTail = true;
       long at = position;
       int done = 0;

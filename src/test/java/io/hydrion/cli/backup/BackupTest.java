@@ -9,8 +9,9 @@ import io.hydrion.Hydrion;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.ImportTool;
 import io.hydrion.cli.Keygen;
+import io.hydrion.cli.Main;
 import io.hydrion.cli.RestoreTool;
-import io.hydrion.cli.Tool;
+import io.hydrion.cli.client.Tool;
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
@@ -601,7 +602,7 @@ class BackupTest extends Deployments {
             case "import" -> new ImportTool(out, new ByteArrayInputStream(typed));
             default -> new Keygen(out);
           };
-      assertSucceeds(tool.run(words.subList(2, words.size())));
+      assertSucceeds(Main.run(tool, words.subList(2, words.size())));
       assertThat(call(target, "GET a")).isEqualTo("1");
     }
   }

@@ -10,6 +10,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
 import io.hydrion.cli.BackupTool;
+import io.hydrion.cli.Main;
 import io.hydrion.cli.RestoreTool;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
@@ -172,11 +173,11 @@ abstract class Deployments {
   }
 
   int backup(int port, String... options) {
-    return new BackupTool(out).run(arguments(port, options));
+    return Main.run(new BackupTool(out), arguments(port, options));
   }
 
   int restore(int port, String... options) {
-    return new RestoreTool(out).run(arguments(port, options));
+    return Main.run(new RestoreTool(out), arguments(port, options));
   }
 
   String output() {

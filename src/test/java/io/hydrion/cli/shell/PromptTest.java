@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cli.client.ShellSession;
 import io.hydrion.config.Config;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.SocketNetwork;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -40,7 +42,7 @@ class PromptTest {
   @BeforeEach
   void start() {
     server = Hydrion.start(Config.builder().port(0).build());
-    session = new ShellSession("127.0.0.1", server.port(), null, List.of(), "0");
+    session = new ShellSession("127.0.0.1", server.port(), new SocketNetwork(), List.of(), "0");
   }
 
   @AfterEach

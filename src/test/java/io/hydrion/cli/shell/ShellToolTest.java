@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cli.Main;
 import io.hydrion.cli.ShellTool;
 import io.hydrion.config.Config;
 import io.hydrion.security.tls.TestAuthority;
@@ -66,11 +67,12 @@ class ShellToolTest {
     err.reset();
     List<String> all = new ArrayList<>(List.of("-p", "" + port));
     all.addAll(List.of(arguments));
-    return new ShellTool(
+    return Main.run(
+        new ShellTool(
             new PrintStream(to, true, UTF_8),
             new PrintStream(err, true, UTF_8),
-            new ByteArrayInputStream(input.getBytes(ISO_8859_1)))
-        .run(all);
+            new ByteArrayInputStream(input.getBytes(ISO_8859_1))),
+        all);
   }
 
   private int run(String input, String... arguments) {

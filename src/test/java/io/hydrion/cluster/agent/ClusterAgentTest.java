@@ -205,7 +205,12 @@ class ClusterAgentTest {
     await()
         .atMost(PATIENCE)
         .until(() -> names.stream().allMatch(name -> clusterOf(name).equals(successor)));
-    nodes.get(1).meet("127.0.0.1", 1, nodes.get(2).port()).exceptionally(slow -> null).join();
+    nodes
+        .get(1)
+        .meetings()
+        .meet("127.0.0.1", 1, nodes.get(2).port())
+        .exceptionally(slow -> null)
+        .join();
 
     nodes.forEach(node -> node.reachOnly(address -> true));
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.topology.ClusterVersions;
-import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -166,29 +165,5 @@ class ClusterVersionsTest {
     assertThat(upgraded.with(new TopologyChange.Upgrade(1)).version()).isEqualTo(2);
     assertThatThrownBy(() -> upgraded.with(new TopologyChange.Join("a", info(1, OLD))))
         .hasMessageContaining("lacks cluster version 2");
-  }
-
-  /** A voter of version 1 ignores the offsets, and must come to the same topology. */
-  @Test
-  void departureOffsets_areKeptOnlyFromVersion2On() throws Exception {
-    Topology topology =
-        Topology.EMPTY
-            .with(new TopologyChange.Join("a", info(1, OLD)))
-            .with(new TopologyChange.Join("b", info(2, NEW)))
-            .with(new TopologyChange.Replicate("b", "a"))
-            .with(new TopologyChange.InSync("a", Set.of("b"), 100));
-    Topology upgraded =
-        topology
-            .with(new TopologyChange.Join("a", info(1, NEW)))
-            .with(new TopologyChange.Upgrade(2));
-
-    for (TopologyChange change :
-        List.of(
-            new TopologyChange.InSync("a", Set.of(), 100),
-            new TopologyChange.Promote("b", false, 100),
-            new TopologyChange.SwitchOver("a", "b", 100))) {
-      assertThat(topology.with(change).nodes()).extracting(Node::departureOffset).containsOnly(0L);
-      assertThat(upgraded.with(change).nodes()).extracting(Node::departureOffset).contains(100L);
-    }
   }
 }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.util.Bytes;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -69,7 +70,8 @@ class AcceptedLinksTest {
   private static Socket join(ClusterBus bus, List<Socket> sockets) throws Exception {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus.port());
     sockets.add(socket);
-    byte[] name = ByteBuffer.allocate(13).putInt(9).put((byte) 12).array();
+    byte[] name =
+        ByteBuffer.allocate(18).putInt(14).put((byte) 12).putLong(0).put(Bytes.of("x 1 1")).array();
     send(socket, ByteBuffer.wrap(new RawBusLink(socket, "").tagged(name)));
     int answer = 17 + FrameAuthenticator.TAG_BYTES;
     assertThat(socket.getInputStream().readNBytes(answer)).hasSize(answer);

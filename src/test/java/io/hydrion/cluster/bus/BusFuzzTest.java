@@ -84,7 +84,7 @@ class BusFuzzTest {
         new Heartbeat(OTHER, INFO, 1, true, 0, Set.of("c"), false, false, true, false, false);
     List<byte[]> seeds = new ArrayList<>();
     seeds.add(Bytes.concat(new byte[] {STRANGER}, new byte[64]));
-    seeds.add(Bytes.concat(new byte[] {FRAMES}, frame(message(Kind.NAME, OTHER))));
+    seeds.add(Bytes.concat(new byte[] {FRAMES}, frame(message(Kind.NAME, OTHER + " 1 1"))));
     seeds.add(message(Kind.TOPOLOGY, ""));
     seeds.add(message(Kind.HOME, ""));
     seeds.add(json(Kind.MEET, other));

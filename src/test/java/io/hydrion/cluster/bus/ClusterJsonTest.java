@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.hydrion.cluster.topology.ClusterVersions;
-import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -72,45 +70,6 @@ class ClusterJsonTest {
     byte[] json = "{\"change\":\"forget\",\"id\":\"a\",\"reason\":7}".getBytes(UTF_8);
     assertThat(ClusterJson.read(json, TopologyChange.class))
         .isEqualTo(new TopologyChange.Forget("a"));
-  }
-
-  @Test
-  void snapshotAndLogOfVersion1_areRead_andHaveNoDepartureOffsets() throws Exception {
-    String info =
-        """
-        {"host":"h","port":1,"plainPort":1,"tlsPort":0,"busPort":2,"hostname":"","zone":"",
-         "weight":1,"refusesFailover":false,"versions":{"oldest":1,"newest":1}}\
-        """;
-    String snapshot =
-        """
-        {"epoch":5,"nodes":[
-          {"id":"a","info":%s,"isInSync":false,"hasFailed":false,"configEpoch":1},
-          {"id":"b","info":%s,"primary":"a","isInSync":false,"hasFailed":false,"configEpoch":2}],
-         "slots":{"a":"0-16383"},"pinned":"","moves":{},"left":[],"copies":{},"shared":{}}\
-        """
-            .formatted(info, info);
-    String log =
-        """
-        {"change":"in-sync","primary":"a","replicas":["b"]}
-        {"change":"promote","id":"b","isForced":false}
-        {"change":"cede","primary":"b","replica":"a"}\
-        """;
-
-    Topology topology = ClusterJson.read(snapshot.getBytes(UTF_8), Topology.class);
-    for (String entry : log.lines().toList()) {
-      topology = topology.with(ClusterJson.read(entry.getBytes(UTF_8), TopologyChange.class));
-      assertThat(topology.nodes()).extracting(Node::departureOffset).containsExactly(0L, 0L);
-    }
-
-    assertThat(topology.version()).isOne();
-    assertThat(topology.replicas("a")).extracting(Node::id).containsExactly("b");
-  }
-
-  @Test
-  void nodeWithoutVersions_hasTheFirst() throws Exception {
-    byte[] json = "{\"host\":\"h\",\"hostname\":\"\",\"zone\":\"\"}".getBytes(UTF_8);
-    assertThat(ClusterJson.read(json, NodeInfo.class).versions())
-        .isEqualTo(new ClusterVersions(1, 1));
   }
 
   @ParameterizedTest

@@ -177,7 +177,7 @@ public final class SimulatedRaft {
   public static void mark(TermGuard terms, long term) {}
 
   @Replaces(Voter.class)
-  public static void requireRoom(Path directory) {}
+  public static void requireSpace(Path directory) {}
 
   @Replaces(Voter.class)
   public static boolean hasSavedTerm(Voter voter) {

@@ -61,6 +61,7 @@ class ExpiryTest {
       try {
         shard
             .partitionForWrite(0)
+            .scanner()
             .expireDue(
                 clock.millis() + 2_000,
                 KEYS_PER_STEP,

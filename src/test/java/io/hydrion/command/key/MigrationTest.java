@@ -7,6 +7,7 @@ import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.io.IOException;
@@ -297,12 +298,21 @@ class MigrationTest {
   @Test
   void sameServerAndDatabase_keepsTheKey() {
     Session likeIt =
-        new Session(98, new NoOutput(), "192.0.2.1:1", "192.0.2.3:6379", true, false, 0);
+        new Session(
+            98,
+            new NoOutput(),
+            new SessionAddresses("192.0.2.1:1", "192.0.2.3:6379", true, false),
+            0);
     engine.context().sessions().add(likeIt);
     other.call("SET", "k", "0");
     assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
-    Session same = new Session(99, new NoOutput(), "192.0.2.1:1", "192.0.2.2:6379", true, false, 0);
+    Session same =
+        new Session(
+            99,
+            new NoOutput(),
+            new SessionAddresses("192.0.2.1:1", "192.0.2.2:6379", true, false),
+            0);
     engine.context().sessions().add(same);
     other.call("SET", "k", "0");
     assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");

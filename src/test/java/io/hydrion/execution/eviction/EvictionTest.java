@@ -82,10 +82,10 @@ class EvictionTest {
 
   @Test
   void timeLimit_growsWithTheTenacity() {
-    assertThat(Eviction.timeLimitNs(0)).isZero();
-    assertThat(Eviction.timeLimitNs(10)).isEqualTo(500_000);
-    assertThat(Eviction.timeLimitNs(11)).isEqualTo(575_000);
-    assertThat(Eviction.timeLimitNs(100)).isEqualTo(Long.MAX_VALUE);
+    assertThat(Eviction.timeLimitNanos(0)).isZero();
+    assertThat(Eviction.timeLimitNanos(10)).isEqualTo(500_000);
+    assertThat(Eviction.timeLimitNanos(11)).isEqualTo(575_000);
+    assertThat(Eviction.timeLimitNanos(100)).isEqualTo(Long.MAX_VALUE);
   }
 
   @Test

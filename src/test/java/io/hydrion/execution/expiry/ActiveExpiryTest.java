@@ -4,12 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
-import io.hydrion.store.Entry;
-import io.hydrion.store.KeyListener;
-import io.hydrion.store.Partition;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -31,24 +27,12 @@ class ActiveExpiryTest {
           .context()
           .keyListeners()
           .add(
-              new KeyListener() {
-                @Override
-                public void keyChanged(int database, Entry entry, Change change) {
-                  if (suspends) {
-                    expiry.suspend();
-                  } else {
-                    expiry.setActive(false);
-                  }
+              (change, origin) -> {
+                if (suspends) {
+                  expiry.suspend();
+                } else {
+                  expiry.setActive(false);
                 }
-
-                @Override
-                public void partitionReplaced(
-                    int shard,
-                    int database,
-                    @Nullable Partition before,
-                    @Nullable Partition after,
-                    Replacement why,
-                    long nowMillis) {}
               });
       clock.advanceMillis(2);
       expiry.run(1);

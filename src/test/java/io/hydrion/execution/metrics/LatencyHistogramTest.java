@@ -12,7 +12,7 @@ class LatencyHistogramTest {
     long previous = 0;
     for (long ns = 1; ns <= 1_000_000_000; ns += 1 + ns / 100) {
       int bucket = LatencyHistogram.bucket(ns);
-      long max = LatencyHistogram.bucketMaxNs(bucket);
+      long max = LatencyHistogram.bucketMaxNanos(bucket);
       assertThat(max).isBetween(ns, ns + ns / 32);
       assertThat(LatencyHistogram.bucket(max)).isEqualTo(bucket);
       assertThat(max).isGreaterThanOrEqualTo(previous);
@@ -32,10 +32,10 @@ class LatencyHistogramTest {
     counts[LatencyHistogram.bucket(1000)] = 99;
     counts[LatencyHistogram.bucket(1_000_000)] = 1;
     LatencyHistogram latencies = new LatencyHistogram(counts);
-    assertThat(latencies.percentileNs(0)).isBetween(1000L, 1032L);
-    assertThat(latencies.percentileNs(50)).isBetween(1000L, 1032L);
-    assertThat(latencies.percentileNs(99)).isBetween(1000L, 1032L);
-    assertThat(latencies.percentileNs(100)).isBetween(1_000_000L, 1_032_000L);
+    assertThat(latencies.percentileNanos(0)).isBetween(1000L, 1032L);
+    assertThat(latencies.percentileNanos(50)).isBetween(1000L, 1032L);
+    assertThat(latencies.percentileNanos(99)).isBetween(1000L, 1032L);
+    assertThat(latencies.percentileNanos(100)).isBetween(1_000_000L, 1_032_000L);
   }
 
   @Test

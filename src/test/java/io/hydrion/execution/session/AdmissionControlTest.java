@@ -70,7 +70,9 @@ class AdmissionControlTest {
   }
 
   private @Nullable String connect(String address) {
-    Session session = new Session(sessions.nextId(), new NoOutput(), address, "", true, false, 0);
+    Session session =
+        new Session(
+            sessions.nextId(), new NoOutput(), new SessionAddresses(address, "", true, false), 0);
     return admission.admit(address, true, () -> sessions.add(session));
   }
 
@@ -165,7 +167,8 @@ class AdmissionControlTest {
   @Test
   void clientsBeyondTheLimit_areRefusedAndCounted() {
     NoOutput output = new NoOutput();
-    Session first = new Session(1, output, "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
+    Session first =
+        new Session(1, output, new SessionAddresses("127.0.0.1:1", "127.0.0.1:2", true, false), 0);
     assertThat(admission.admit(first.address(), true, () -> sessions.add(first))).isNull();
     assertThat(admit(true)).isEqualTo("ERR max number of clients reached");
     assertThat(sessions.rejected()).isEqualTo(1);

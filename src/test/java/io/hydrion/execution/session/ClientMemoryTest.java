@@ -40,7 +40,11 @@ class ClientMemoryTest {
   /** A client whose replies are as large as it is told. */
   private final class Client implements ClientOutput {
     final Session session =
-        new Session(engine.context().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
+        new Session(
+            engine.context().sessions().nextId(),
+            this,
+            new SessionAddresses("a:1", "b:2", true, false),
+            0);
     volatile long pending;
     boolean closed;
     Executor thread = Runnable::run;
@@ -167,7 +171,7 @@ class ClientMemoryTest {
   void noEvict_sparesAClient_butNotFromTheBound() {
     limit("400");
     Client spared = new Client(0);
-    spared.session.setNoEvict(true);
+    spared.session.modes().isNoEvict = true;
     spared.pending = 1000;
     memory.update(spared.session);
     assertThat(spared.closed).isFalse();

@@ -14,7 +14,9 @@ class PendingLoginsTest {
   private final PendingLogins logins = new PendingLogins(clock, SHARE);
 
   private Session connect(long bytes) {
-    Session session = new Session(1, new NoOutput(), "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
+    Session session =
+        new Session(
+            1, new NoOutput(), new SessionAddresses("127.0.0.1:1", "127.0.0.1:2", true, false), 0);
     logins.begin(session, true);
     requireNonNull(session.pendingLogin()).hold(bytes);
     return session;
@@ -70,7 +72,9 @@ class PendingLoginsTest {
 
   @Test
   void closeOldest_skipsThoseThatHaveNoPlaceToGive() {
-    Session refused = new Session(1, new NoOutput(), "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
+    Session refused =
+        new Session(
+            1, new NoOutput(), new SessionAddresses("127.0.0.1:1", "127.0.0.1:2", true, false), 0);
     logins.begin(refused, false);
     Session admitted = connect(0);
     assertThat(logins.closeOldest(Set.of())).isTrue();

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ErrorRatesTest {
   private static final int ITEMS = 50_000;
 
-  private final Allowance any = Allowance.ofBytes(Long.MAX_VALUE);
+  private final Quota any = Quota.ofBytes(Long.MAX_VALUE);
   private final Random random = new Random(1);
 
   private static byte[] item(int number) {

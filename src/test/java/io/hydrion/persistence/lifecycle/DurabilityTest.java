@@ -56,7 +56,7 @@ class DurabilityTest {
   private static final int PUSHES_BETWEEN_CUTS = 200;
 
   /** A power cut under everysec costs a second; the rest is for threads that had to wait. */
-  private static final long LOST_NS_MAX = TimeUnit.MILLISECONDS.toNanos(1500);
+  private static final long LOST_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1500);
 
   private static final Duration LONG = Duration.ofSeconds(30);
 
@@ -329,7 +329,7 @@ class DurabilityTest {
         await().pollInterval(Duration.ofMillis(1)).until(() -> pusher.acknowledged >= more);
         long now = System.nanoTime();
         acknowledged.put(now, pusher.acknowledged);
-        long promised = fsync.equals("always") ? now : now - LOST_NS_MAX;
+        long promised = fsync.equals("always") ? now : now - LOST_NANOS_MAX;
         SimulatedDisk after = disk.afterPowerCut();
         try (Hydrion next = start(after, "log-format", format)) {
           assertThat(pushed(next))

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A primary whose disk is full passes a full sync through a little memory. */
-class FullSyncWithoutRoomTest {
+class FullSyncWithoutMemoryTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String VALUE = "x".repeat(10_000);
 

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.cli.CheckRdb;
+import io.hydrion.cli.Main;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.Program;
@@ -116,7 +117,7 @@ class ValkeyDataTest {
         assertThat(new String(in.readNBytes(9))).isEqualTo("VALKEY080");
       }
       PrintStream out = new PrintStream(new ByteArrayOutputStream());
-      assertThat(new CheckRdb(out).run(List.of(base.toString()))).isZero();
+      assertThat(Main.run(new CheckRdb(out), List.of(base.toString()))).isZero();
     }
     for (int round = 0; round < 2; round++) { // first from its log, then from ours
       try (Hydrion server = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"))) {

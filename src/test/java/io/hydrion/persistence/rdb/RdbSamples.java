@@ -90,7 +90,7 @@ final class RdbSamples {
     String head = "";
     if (random.nextInt(4) == 0) {
       long at = 1 + random.nextLong(1L << 42);
-      out.u8(RdbOpcode.EXPIRY_MS);
+      out.u8(RdbOpcode.EXPIRY_MILLIS);
       out.int64(at);
       head = "expires " + at + " ";
     } else if (random.nextInt(8) == 0) {

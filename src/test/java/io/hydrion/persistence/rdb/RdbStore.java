@@ -65,7 +65,7 @@ final class RdbStore implements RdbFileSink {
         draft.partition().setExpiry(draft.entry(), expireAt);
       }
       draft.entry().setAccess((int) (frequency >= 0 ? frequency : Math.max(0, idleSeconds) + 1000));
-      partition.storeMoved(entry, draft.partition(), draft.entry());
+      partition.copier().storeMoved(entry, draft.partition(), draft.entry());
     } finally {
       shard.unlock();
     }
@@ -132,16 +132,18 @@ final class RdbStore implements RdbFileSink {
       RdbFileWriter writer, RdbOutput out, RdbKeyWriter keys, int db, Partition partition)
       throws IOException {
     for (int slot = 0; slot < shard.slots(); slot++) {
-      partition.forEach(
-          slot,
-          new Entry(),
-          entry ->
-              keys.write(
-                  db,
-                  partition,
-                  entry,
-                  writesIdle ? entry.access() - 1000 : -1,
-                  writesFrequency ? entry.access() : -1));
+      partition
+          .scanner()
+          .forEach(
+              slot,
+              new Entry(),
+              entry ->
+                  keys.write(
+                      db,
+                      partition,
+                      entry,
+                      writesIdle ? entry.access() - 1000 : -1,
+                      writesFrequency ? entry.access() : -1));
       if (out.size() > capacity / 2) {
         writer.append(out.array(), 0, out.size());
         out.clear();

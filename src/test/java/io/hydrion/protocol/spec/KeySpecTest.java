@@ -69,7 +69,7 @@ class KeySpecTest {
   }
 
   private static CommandDefinition.Builder row(String name, int arity) {
-    return CommandDefinition.row(name, arity, "generic", "1.0.0", CommandFlags.WRITE, "")
+    return CommandDefinition.row(name, arity, "generic", "1.0.0", CommandFlags.WRITE)
         .summary("Tests.");
   }
 

@@ -53,7 +53,7 @@ class LuaNumbersTest {
     byte[] bytes = Bytes.of(format);
     FormatConversion conversion = new FormatConversion();
     int rest = conversion.read(bytes, 1);
-    byte[] a = new byte[conversion.room(value)];
+    byte[] a = new byte[conversion.lengthMax(value)];
     int end = conversion.put(a, 0, value);
     return Bytes.string(a, 0, end) + format.substring(rest);
   }

@@ -6,8 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.cli.Stress;
+import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
+import io.hydrion.module.event.tool.Stress;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RealRedis;
@@ -162,9 +163,9 @@ class HttpsTest {
     String identity = " --cert " + ours.file("alice.crt") + " --key " + ours.file("alice.key");
     ByteArrayOutputStream said = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(said, true, UTF_8);
-    assertThat(new Stress(out).run(List.of((common + identity).split(" "))))
+    assertThat(Main.run(new Stress(out), List.of((common + identity).split(" "))))
         .as("%s", said)
         .isZero();
-    assertThat(new Stress(out).run(List.of(common.split(" ")))).isOne();
+    assertThat(Main.run(new Stress(out), List.of(common.split(" ")))).isOne();
   }
 }

@@ -158,7 +158,7 @@ class ArrayModelTest extends ModelTest {
     Entry to = new Entry().key(copy, 0, copy.length, keyspace.seed());
     partition.find(to);
     array();
-    partition.storeCopy(to, partition, entry, 0);
+    partition.copier().storeCopy(to, partition, entry, 0);
     check(model, copy);
     assertThat(array(copy).nextIndex()).isEqualTo(7);
     delete(copy);

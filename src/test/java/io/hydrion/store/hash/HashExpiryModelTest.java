@@ -166,9 +166,9 @@ class HashExpiryModelTest extends ModelTest {
     Entry to = new Entry();
     partition.find(to.key(other, 0, other.length, keyspace.seed()));
     if (random.nextBoolean()) {
-      partition.storeCopy(to, partition, entry, 0);
+      partition.copier().storeCopy(to, partition, entry, 0);
     } else {
-      partition.storeMoved(to, partition, entry);
+      partition.copier().storeMoved(to, partition, entry);
     }
     partition.find(entry);
     partition.delete(entry);
@@ -195,20 +195,22 @@ class HashExpiryModelTest extends ModelTest {
       assertThat(entry.fieldsExpireAt()).isEqualTo(soonest);
     }
     if (random.nextInt(4) == 0) {
-      partition.expireFieldsDue(
-          now + 1_000_000,
-          Integer.MAX_VALUE,
-          new Entry(),
-          e -> {
-            assertThat(e.copyKey()).isEqualTo(key);
-            hash.open(partition, e);
-            hash.setNow(now, true, null);
-            hash.sweepAll();
-            if (hash.isEmpty()) {
-              partition.delete(e);
-            }
-            return 1;
-          });
+      partition
+          .scanner()
+          .expireFieldsDue(
+              now + 1_000_000,
+              Integer.MAX_VALUE,
+              new Entry(),
+              e -> {
+                assertThat(e.copyKey()).isEqualTo(key);
+                hash.open(partition, e);
+                hash.setNow(now, true, null);
+                hash.sweepAll();
+                if (hash.isEmpty()) {
+                  partition.delete(e);
+                }
+                return 1;
+              });
       model.values().removeIf(f -> f.expireAt <= now);
       open();
       assertThat(hash.size()).isEqualTo(model.size());

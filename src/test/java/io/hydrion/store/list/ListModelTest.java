@@ -202,13 +202,13 @@ class ListModelTest extends ModelTest {
     Entry to = new Entry().key(copy, 0, copy.length, keyspace.seed());
     partition.find(to);
     list();
-    partition.storeCopy(to, partition, entry, 0);
+    partition.copier().storeCopy(to, partition, entry, 0);
     check(model, copy);
     byte[] moved = Bytes.of("moved");
     Entry third = new Entry().key(moved, 0, moved.length, keyspace.seed());
     partition.find(third);
     list(ByteBuffer.wrap(copy));
-    partition.storeMoved(third, partition, entry);
+    partition.copier().storeMoved(third, partition, entry);
     delete(copy);
     check(model, moved);
     delete(moved);

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The order in which {@code allkeys-adaptive} evicts, without a server. */
 class AdaptivePolicyTest implements EvictionPolicy.Store {
-  private static final int ROOM = 512;
+  private static final int HEADROOM = 512;
   private static final long KB = 1000;
 
   private record Key(int hash, int bits, long expireAt, long bytes) implements EvictionPolicy.Key {}
@@ -26,7 +26,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   private final SplittableRandom random = new SplittableRandom(seed);
   private final AdaptivePolicy policy = new AdaptivePolicy(() -> random);
   private final Map<Integer, Key> cache = new HashMap<>();
-  private long keys = ROOM;
+  private long keys = HEADROOM;
   private int scanned = 1_000_000;
 
   @Override
@@ -50,7 +50,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     int hash = new SplittableRandom(name).nextInt();
     int bits = old == null ? policy.added(hash, 0) : policy.used(hash, old.bits, 0);
     cache.put(name, new Key(hash, bits, Long.MAX_VALUE, bytes));
-    if (cache.size() > ROOM) {
+    if (cache.size() > HEADROOM) {
       cache.remove(
           cache.entrySet().stream()
               .max(Map.Entry.comparingByValue((a, b) -> Long.compare(score(a), score(b))))
@@ -89,9 +89,9 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   @Test
   void hotKeys_outlastAScan_butNotForEver() {
     IntStream.range(0, 200).forEach(round -> useAll(100, KB));
-    scan(5 * ROOM);
+    scan(5 * HEADROOM);
     assertThat(cached(100)).isEqualTo(100);
-    scan(40 * ROOM);
+    scan(40 * HEADROOM);
     assertThat(cached(100)).isZero();
   }
 
@@ -99,7 +99,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   void keysThatReturnAfterTheirEviction_areRemembered() {
     for (int round = 0; round < 4; round++) {
       useAll(100, KB);
-      scan(2 * ROOM);
+      scan(2 * HEADROOM);
     }
     assertThat(cached(100)).isGreaterThan(90);
   }
@@ -109,7 +109,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     int written = policy.added(7, 0);
     int bits = written;
     for (int i = 0; i < 5; i++) {
-      add(ROOM / 4);
+      add(HEADROOM / 4);
       bits = policy.used(7, written, 0);
     }
     assertThat(policy.frequency(bits, 0) / 16).isBetween(5, 7);
@@ -118,18 +118,18 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   @Test
   void burstOfUses_countsLittle() {
     IntStream.range(0, 1000).forEach(i -> use(i / 10, KB));
-    scan(2 * ROOM);
+    scan(2 * HEADROOM);
     assertThat(cached(100)).isLessThan(25);
   }
 
   @Test
   void largeKeys_goFirst_butNotAtOnce() {
-    scan(ROOM);
+    scan(HEADROOM);
     for (int name = 0; name < 100; name++) {
       use(name, 1_000_000 * KB);
       assertThat(cache).containsKey(name);
     }
-    scan(ROOM / 4);
+    scan(HEADROOM / 4);
     assertThat(cached(100)).isZero();
   }
 
@@ -138,7 +138,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     IntStream.range(0, 200).forEach(round -> useAll(100, KB));
     Key hot = cache.values().iterator().next();
     assertThat(policy.frequency(hot.bits, 0) / 16).isEqualTo(15);
-    for (int i = 0; i < 40 * ROOM; i++) {
+    for (int i = 0; i < 40 * HEADROOM; i++) {
       policy.added(~hot.hash, 0);
     }
     assertThat(policy.frequency(policy.added(hot.hash, 0), 0) / 16).isBetween(2, 4);
@@ -183,7 +183,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
     for (int idle : new int[] {5000, 1000, 200, 40, 0}) {
       saved.add(policy.frequency(policy.restored(idle, -1, 0), 0));
     }
-    add(10 * ROOM);
+    add(10 * HEADROOM);
     assertThat(saved.stream().map(each -> -score(policy.restored(-1, each, 0))).toList())
         .isSorted()
         .doesNotHaveDuplicates();

@@ -152,7 +152,7 @@ class SetMemoryTest {
           fill(other, replaced);
           Entry from = find(0, "k");
           Entry to = find(0, other);
-          partition(0, to).storeCopy(to, partition(0, from), from, 1);
+          partition(0, to).copier().storeCopy(to, partition(0, from), from, 1);
           check(0, "k", "k", size);
           check(0, other, "k", size);
           boolean first = random.nextBoolean();
@@ -178,7 +178,7 @@ class SetMemoryTest {
           }
           Entry from = find(0, "k");
           Entry to = find(database, other);
-          partition(database, to).storeMoved(to, partition(0, from), from);
+          partition(database, to).copier().storeMoved(to, partition(0, from), from);
           delete(0, "k");
           check(database, other, "k", size);
           SetValue set = set(database, find(database, other));
@@ -205,7 +205,7 @@ class SetMemoryTest {
         }
         check(0, "old", "old", replaced);
         Entry entry = find(0, "old");
-        partition(0, entry).storeMoved(entry, draft.partition(), draft.entry());
+        partition(0, entry).copier().storeMoved(entry, draft.partition(), draft.entry());
         check(0, "old", "new", size);
         delete(0, "old");
         assertNothingLeft();
@@ -254,7 +254,7 @@ class SetMemoryTest {
       partition(0, entry).setExpiry(entry, 2_000);
       check(0, "k", "k", size);
       Entry walker = new Entry();
-      partition(0, entry).expireDue(2_000, Integer.MAX_VALUE, walker, expired -> {});
+      partition(0, entry).scanner().expireDue(2_000, Integer.MAX_VALUE, walker, expired -> {});
       assertThat(find(0, "k").exists()).isFalse();
       assertNothingLeft();
     }

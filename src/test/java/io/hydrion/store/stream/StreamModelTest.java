@@ -104,7 +104,7 @@ class StreamModelTest extends ModelTest {
   }
 
   @Test
-  void idempotentIdWithoutRoom_changesNothing_andAddsNoEntry() {
+  void idempotentIdWithoutMemory_changesNothing_andAddsNoEntry() {
     boolean[] isArmed = {false};
     Runnable mayFail =
         () -> {
@@ -311,9 +311,9 @@ class StreamModelTest extends ModelTest {
     Entry to = new Entry().key(other, 0, other.length, keyspace.seed());
     partition.find(to);
     if (random.nextBoolean()) {
-      partition.storeCopy(to, partition, entry, 0);
+      partition.copier().storeCopy(to, partition, entry, 0);
     } else {
-      partition.storeMoved(to, partition, entry);
+      partition.copier().storeMoved(to, partition, entry);
     }
     partition.find(entry.key(key, 0, key.length, keyspace.seed()));
     partition.delete(entry);

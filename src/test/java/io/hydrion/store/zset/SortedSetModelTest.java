@@ -136,7 +136,7 @@ class SortedSetModelTest extends ModelTest {
     Entry to = new Entry();
     partition.find(to.key(other, 0, other.length, keyspace.seed()));
     partition.find(entry);
-    partition.storeCopy(to, partition, entry, 0);
+    partition.copier().storeCopy(to, partition, entry, 0);
     check(set(to, other));
     partition.find(entry);
     partition.delete(entry);

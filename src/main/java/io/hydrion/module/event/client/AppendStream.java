@@ -202,7 +202,7 @@ final class AppendStream {
         isWatched = true;
         long before = responses;
         vertx.setTimer(
-            EventClient.TIMEOUT_MS,
+            EventClient.TIMEOUT_MILLIS,
             any -> {
               isWatched = false;
               if (!sent.isEmpty()) {

@@ -48,7 +48,7 @@ public abstract sealed class EventClient implements AutoCloseable
   static final int PENDING_MAX = 10_000;
 
   /** How long a server may stay silent while it owes a response. */
-  static final int TIMEOUT_MS = 60_000;
+  static final int TIMEOUT_MILLIS = 60_000;
 
   private static final int CONNECTIONS = 8;
 

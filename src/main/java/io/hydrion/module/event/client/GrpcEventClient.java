@@ -131,7 +131,7 @@ final class GrpcEventClient extends EventClient {
       String name, Message message, T responseType) {
     GrpcClient connection = connections[Math.floorMod(turn.getAndIncrement(), connections.length)];
     return open(connection, name, responseType)
-        .compose(request -> request.idleTimeout(TIMEOUT_MS).send(message))
+        .compose(request -> request.idleTimeout(TIMEOUT_MILLIS).send(message))
         .compose(
             response -> {
               List<T> messages = new ArrayList<>();

@@ -67,7 +67,7 @@ final class HttpEventClient extends EventClient {
   private Future<HttpClientResponse> send(
       HttpClient client, HttpMethod method, String path, @Nullable ObjectNode body) {
     RequestOptions request =
-        new RequestOptions().setMethod(method).setURI(path).setIdleTimeout(TIMEOUT_MS);
+        new RequestOptions().setMethod(method).setURI(path).setIdleTimeout(TIMEOUT_MILLIS);
     if (authorization != null) {
       request.putHeader("authorization", authorization);
     }

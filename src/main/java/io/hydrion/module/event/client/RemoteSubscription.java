@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * memory. Belongs to the client's event loop.
  */
 final class RemoteSubscription implements Flow.Subscription {
-  private static final long RETRY_MIN_MS = 20;
-  private static final long RETRY_MAX_MS = 5_000;
+  private static final long RETRY_MIN_MILLIS = 20;
+  private static final long RETRY_MAX_MILLIS = 5_000;
 
   private final EventClient client;
   private final Context loop;
@@ -32,7 +32,7 @@ final class RemoteSubscription implements Flow.Subscription {
   private boolean wasConnected;
   private boolean wasDeletion;
   private boolean isOver;
-  private long retryMs = RETRY_MIN_MS;
+  private long retryMillis = RETRY_MIN_MILLIS;
 
   RemoteSubscription(
       EventClient client,
@@ -71,8 +71,8 @@ final class RemoteSubscription implements Flow.Subscription {
   }
 
   private void connectLater() {
-    client.vertx.setTimer(retryMs, any -> connect());
-    retryMs = Math.min(retryMs * 2, RETRY_MAX_MS);
+    client.vertx.setTimer(retryMillis, any -> connect());
+    retryMillis = Math.min(retryMillis * 2, RETRY_MAX_MILLIS);
   }
 
   private <T> void begin(EventConnection<T> opened) {
@@ -130,7 +130,7 @@ final class RemoteSubscription implements Flow.Subscription {
   private void take(@Nullable Event event) {
     isAsking = false;
     if (event != null && !isOver && !isRepeated(event)) {
-      retryMs = RETRY_MIN_MS;
+      retryMillis = RETRY_MIN_MILLIS;
       next = next.after(event);
       wasDeletion = event.isDeletion();
       wanted--;

@@ -61,10 +61,8 @@ public final class EventCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row(
-                "EVENT.APPEND",
-                -3,
-                WRITE | ALONE,
+        row("EVENT.APPEND", -3, WRITE | ALONE)
+            .syntax(
                 "stream:key data "
                     + FIELDS
                     + " "
@@ -76,100 +74,96 @@ public final class EventCommands {
             .complexity("O(N), N = events")
             .summary("Appends events to a stream, all or none, and once if they have IDs.")
             .run(this::append),
-        row("EVENT.DELETE", -2, WRITE | ALONE, "stream:key " + CONDITION)
+        row("EVENT.DELETE", -2, WRITE | ALONE)
+            .syntax("stream:key " + CONDITION)
             .keys(1, 1, 1, "RW DELETE")
             .complexity("O(1)")
             .trait(CommandTrait.FREES_DISK)
             .summary("Deletes a stream of events.")
             .run(this::delete),
-        row("EVENT.INFO", 2, READONLY | ALONE, "stream:key")
+        row("EVENT.INFO", 2, READONLY | ALONE)
+            .syntax("stream:key")
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
             .summary("Returns the versions that a stream has.")
             .run(this::info),
-        row(
-                "EVENT.READ",
-                -2,
-                READONLY | ALONE,
-                "stream:key [FROM version] [COUNT count] [WITHDELETED] [REV]" + TYPES)
+        row("EVENT.READ", -2, READONLY | ALONE)
+            .syntax("stream:key [FROM version] [COUNT count] [WITHDELETED] [REV]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = events returned")
             .summary("Returns events of a stream, from a version on.")
             .run(this::read),
-        row(
-                "EVENT.READALL",
-                -1,
-                READONLY | ALONE,
-                "[FROM position:integer] [COUNT count] [WITHDELETED] [REV]" + FILTER)
+        row("EVENT.READALL", -1, READONLY | ALONE)
+            .syntax("[FROM position:integer] [COUNT count] [WITHDELETED] [REV]" + FILTER)
             .complexity("O(N), N = events returned")
             .summary("Returns events of all streams, from a position on.")
             .run(this::readAll),
-        row("EVENT.RESTORE", 2, WRITE | ADMIN | ALONE, "records")
+        row("EVENT.RESTORE", 2, WRITE | ADMIN | ALONE)
+            .syntax("records")
             .complexity("O(N), N = records")
             .summary("Appends events from a backup, with their versions, IDs and times.")
             .run(this::restore),
-        row("EVENT.RETAIN", -2, WRITE | ALONE, "stream:key [MAXCOUNT count] [MAXAGE milliseconds]")
+        row("EVENT.RETAIN", -2, WRITE | ALONE)
+            .syntax("stream:key [MAXCOUNT count] [MAXAGE milliseconds]")
             .keys(1, 1, 1, "RW DELETE")
             .complexity("O(log(N)), N = events of the stream")
             .trait(CommandTrait.FREES_DISK)
             .summary("Sets how many events a stream keeps, and for how long.")
             .run(this::retain),
-        row("EVENT.SCAVENGE", 1, ADMIN | ALONE, "")
+        row("EVENT.SCAVENGE", 1, ADMIN | ALONE)
             .complexity("O(N), N = events on the disk")
             .summary(
                 "Takes what was deleted or has expired off the disk, and replies when that is"
                     + " done.")
             .run(this::scavenge),
         snapshot(),
-        row(
-                "EVENT.SUBSCRIBE",
-                -2,
-                PUBSUB | ALONE | WHILE_SUBSCRIBED,
-                "stream:key [FROM version:string]" + TYPES)
+        row("EVENT.SUBSCRIBE", -2, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .syntax("stream:key [FROM version:string]" + TYPES)
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(1)")
             .trait(CommandTrait.BINDS_CONNECTION)
             .summary("Sends the events of a stream from a version on, and then each new one.")
             .run(this::subscribe),
-        row(
-                "EVENT.SUBSCRIBEALL",
-                -1,
-                PUBSUB | ALONE | WHILE_SUBSCRIBED,
-                "[CLUSTER] [FROM position]" + FILTER)
+        row("EVENT.SUBSCRIBEALL", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .syntax("[CLUSTER] [FROM position]" + FILTER)
             .complexity("O(1)")
             .summary("Sends the events of all streams from a position on, and then each new one.")
             .run(this::subscribeAll),
-        row("EVENT.UNSUBSCRIBE", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED, "[stream [stream ...]]")
+        row("EVENT.UNSUBSCRIBE", -1, PUBSUB | ALONE | WHILE_SUBSCRIBED)
+            .syntax("[stream [stream ...]]")
             .complexity("O(N), N = streams")
             .summary("Ends subscriptions to streams, or all that the client has to events.")
             .run(this::unsubscribe));
   }
 
-  private static CommandDefinition.Builder row(String name, int arity, int flags, String syntax) {
-    return CommandDefinition.row(name, arity, "event", SINCE, flags, syntax)
+  private static CommandDefinition.Builder row(String name, int arity, int flags) {
+    return CommandDefinition.row(name, arity, "event", SINCE, flags)
         .trait(CommandTrait.EXTERNAL_STATE);
   }
 
   private CommandDefinition snapshot() {
     CommandDefinition container =
-        row("EVENT.SNAPSHOT", -2, 0, "")
+        row("EVENT.SNAPSHOT", -2, 0)
             .summary("Keeps what an application has made of a stream's events.")
             .container();
     container
-        .sub("DELETE", 3, SINCE, WRITE | ALONE, "stream:key")
+        .sub("DELETE", 3, SINCE, WRITE | ALONE)
+        .syntax("stream:key")
         .keys(2, 2, 1, "RW DELETE")
         .complexity("O(1)")
         .summary("Deletes the snapshot of a stream.")
         .run(this::deleteSnapshot);
-    container.help(SINCE).run(this::help);
+    container.help(SINCE).run(Help::subcommands);
     container
-        .sub("LOAD", 3, SINCE, READONLY | ALONE, "stream:key")
+        .sub("LOAD", 3, SINCE, READONLY | ALONE)
+        .syntax("stream:key")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(1)")
         .summary("Returns the snapshot of a stream.")
         .run(this::loadSnapshot);
     container
-        .sub("SAVE", 5, SINCE, WRITE | ALONE, "stream:key version data")
+        .sub("SAVE", 5, SINCE, WRITE | ALONE)
+        .syntax("stream:key version data")
         .keys(2, 2, 1, "RW UPDATE")
         .complexity("O(1)")
         .summary("Saves a snapshot of a stream in place of the last one.")
@@ -198,31 +192,33 @@ public final class EventCommands {
   /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
   private <T> void await(
       Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
-    request.reserveToWait();
+    request.memory().reserveToWait();
     CompletableFuture<T> done = new CompletableFuture<>();
-    request.await(
-        () -> {
-          try {
-            done.complete(operation.run(events.store()));
-          } catch (IOException e) {
-            events.warn(e);
-            done.completeExceptionally(e);
-          } catch (RuntimeException e) {
-            done.completeExceptionally(e);
-          }
-        },
-        (again, out) -> {
-          if (done.isCompletedExceptionally()) {
-            out.error(EventReplies.error(done.exceptionNow()));
-          } else {
-            finish.run(again, out, done.join());
-          }
-        },
-        () -> {
-          if (done.state() == Future.State.SUCCESS) {
-            release.accept(done.join());
-          }
-        });
+    request
+        .suspension()
+        .await(
+            () -> {
+              try {
+                done.complete(operation.run(events.store()));
+              } catch (IOException e) {
+                events.warn(e);
+                done.completeExceptionally(e);
+              } catch (RuntimeException e) {
+                done.completeExceptionally(e);
+              }
+            },
+            (again, out) -> {
+              if (done.isCompletedExceptionally()) {
+                out.error(EventReplies.error(done.exceptionNow()));
+              } else {
+                finish.run(again, out, done.join());
+              }
+            },
+            () -> {
+              if (done.state() == Future.State.SUCCESS) {
+                release.accept(done.join());
+              }
+            });
   }
 
   /** The same for a command that replies events or a snapshot. */
@@ -255,7 +251,7 @@ public final class EventCommands {
 
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
-    request.reserve(request.byteCount());
+    request.memory().reserve(request.byteCount());
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
     List<NewEvent> all = options.endEvent(request);
     reply(
@@ -334,7 +330,7 @@ public final class EventCommands {
 
   private void restore(Request request, RespWriter out) {
     requireAllKeys(request, true);
-    request.reserve(request.byteCount());
+    request.memory().reserve(request.byteCount());
     byte[] records = request.copy(1);
     reply(
         request,
@@ -373,20 +369,6 @@ public final class EventCommands {
     reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
   }
 
-  private void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "EVENT.SNAPSHOT",
-        """
-        DELETE <stream>
-            Deletes the snapshot of a stream.
-        LOAD <stream>
-            Returns the snapshot of a stream, or nil.
-        SAVE <stream> <version> <data>
-            Saves a snapshot with the events up to a version, in place of the last one.
-        """);
-  }
-
   private void loadSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     replyRead(request, reads -> reads.snapshot(stream), EventCommands::snapshot);
@@ -410,7 +392,7 @@ public final class EventCommands {
   private void saveSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     long version = request.integer(3);
-    request.reserve(request.byteCount());
+    request.memory().reserve(request.byteCount());
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());

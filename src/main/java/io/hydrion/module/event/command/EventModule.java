@@ -67,12 +67,12 @@ public final class EventModule implements ServerModule {
         (cluster, migrations) -> {
           ClusterEvents streams = new ClusterEvents(events, migrations, cluster);
           events.setPeers(streams);
-          context.timers().every(POLL_MILLIS, streams::poll);
+          context.server().timers().every(POLL_MILLIS, streams::poll);
           return streams;
         });
     context.server().budget().register(MemoryBudget.Part.EVENTS, events::indexMemory);
     context.server().budget().register(MemoryBudget.Part.APPENDS, events::appendsMemory);
-    context.timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
+    context.server().timers().every(RETRY_MILLIS, () -> retryOpen(context, events));
     context.onPurge(events::purge);
     context.onClientReset(events.subscriptions()::forget);
     context.onClose(events::close);

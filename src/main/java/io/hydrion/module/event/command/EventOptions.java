@@ -66,8 +66,7 @@ public final class EventOptions {
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
         throw new CommandError(Errors.SYNTAX);
       }
-      String error = options.set(request, name, i);
-      if (error != null) {
+      if (options.set(request, name, i) instanceof String error) {
         throw new CommandError(error);
       }
     }

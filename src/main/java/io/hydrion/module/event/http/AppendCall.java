@@ -170,8 +170,7 @@ final class AppendCall {
 
   private static Proto.AppendResult refused(Throwable thrown) {
     EventFailure failure = EventFailure.of(thrown);
-    AppendException refusal = failure.refusal();
-    if (refusal != null) {
+    if (failure.refusal() instanceof AppendException refusal) {
       return refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
     }
     GrpcStatus status = failure.grpcStatus();

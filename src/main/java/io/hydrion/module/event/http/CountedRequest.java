@@ -123,7 +123,7 @@ final class CountedRequest extends HttpServerRequestWrapper implements BodySink 
           pass();
         }
       }
-    } catch (HttpException | OutOfMemoryError noRoom) {
+    } catch (HttpException | OutOfMemoryError noSpace) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
     } catch (RuntimeException e) { // a message with a gap must not be stored
       refuse(Http2Error.INTERNAL_ERROR);

@@ -6,8 +6,8 @@ import java.util.SequencedSet;
 import java.util.function.LongSupplier;
 
 /**
- * Lets calls with compressed messages take turns, and pauses between them for the other clients:
- * one read from a socket can hold seconds of such work. Belongs to an event loop.
+ * Queues calls with compressed messages, and pauses between them for the other clients: one read
+ * from a socket can hold seconds of such work. Belongs to an event loop.
  */
 final class DecompressionQueue {
   /** The loop serves its sockets once it has decompressed this much, or one larger message. */

@@ -1,6 +1,6 @@
 package io.hydrion.module.event.http;
 
-import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.Arguments;

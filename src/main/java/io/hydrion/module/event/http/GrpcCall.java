@@ -185,7 +185,6 @@ final class GrpcCall {
       length = stated;
       exchange.holdInput(length);
       exchange.reserve(length).close(); // the store counts its own copy once it has one
-
       ByteString bytes =
           UnsafeByteOperations.unsafeWrap(((BufferInternal) payload).getByteBuf().nioBuffer());
       receiver.take(isCompressed ? GzipMessage.decompress(bytes, (int) length) : bytes);

@@ -31,7 +31,7 @@ final class GzipMessage extends GZIPInputStream {
     return payload.getUnsignedIntLE(trailer);
   }
 
-  /** Decompresses exactly {@link #length} bytes, for which the caller has made room. */
+  /** Decompresses exactly {@link #length} bytes, for which the caller has reserved memory. */
   static ByteString decompress(ByteString payload, int length) throws IOException {
     try (InputStream in = new GzipMessage(payload)) {
       byte[] bytes = new byte[length];

@@ -161,8 +161,7 @@ public final class EventIndex {
   public long nextVersion(Digest stream) throws IOException {
     List<IndexPart> all = parts;
     for (int i = all.size() - 1; i >= 0; i--) {
-      IndexPart.Versions found = all.get(i).find(stream);
-      if (found != null) {
+      if (all.get(i).find(stream) instanceof IndexPart.Versions found) {
         return found.first() + found.count();
       }
     }
@@ -199,8 +198,7 @@ public final class EventIndex {
     List<IndexPart> all = parts;
     ArrayDeque<IndexPart.Versions> found = new ArrayDeque<>();
     for (int i = all.size() - 1; i >= 0; i--) {
-      IndexPart.Versions versions = all.get(i).find(stream);
-      if (versions != null) {
+      if (all.get(i).find(stream) instanceof IndexPart.Versions versions) {
         found.push(versions);
         if (versions.first() <= from) {
           break;

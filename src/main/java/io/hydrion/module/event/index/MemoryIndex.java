@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * streams' positions; ids are read by others only when nobody changes it any more.
  */
 public final class MemoryIndex implements IndexPart {
-  /** A position and an ID, with the free room of their tables. */
+  /** A position and an ID, with the free space of their tables. */
   private static final int EVENT_BYTES = 48;
 
   private final long first;

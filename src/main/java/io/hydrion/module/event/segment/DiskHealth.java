@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 public final class DiskHealth {
   private static final Logger LOG = LogManager.getLogger(DiskHealth.class);
 
-  /** A disk with less room than this counts as full. */
+  /** A disk with less space than this counts as full. */
   public static final int PROBE_BYTES = 1 << 20;
 
   /** What an administrator can do about damage. */
@@ -76,7 +76,7 @@ public final class DiskHealth {
     }
   }
 
-  /** Finds out whether there is room: a server that is not ready may get no appends. */
+  /** Finds out whether there is space: a server that is not ready may get no appends. */
   public void probe() {
     try {
       disk.delete(probe);

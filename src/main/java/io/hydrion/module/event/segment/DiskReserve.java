@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file that keeps room for getting out of a full disk: for deletions, and for rewriting the
+ * A file that keeps space for getting out of a full disk: for deletions, and for rewriting the
  * largest segment. Thread-safe.
  */
 public final class DiskReserve implements Closeable {
   private static final int CHUNK = 64 * 1024;
 
-  /** The room for deletions and retentions. */
+  /** The space for deletions and retentions. */
   private static final int SPARE = 1 << 20;
 
   private final EventSegments segments;
@@ -22,10 +22,10 @@ public final class DiskReserve implements Closeable {
   private Disk.@Nullable Output out;
   private long largest;
 
-  /** How many tasks are using the room. */
+  /** How many tasks are using the space. */
   private int borrowers;
 
-  /** Begins empty: the room that an earlier process has kept is free until {@link #fill}. */
+  /** Begins empty: the space that an earlier process has kept is free until {@link #fill}. */
   public DiskReserve(EventSegments segments, long segmentBytes) throws IOException {
     this.segments = segments;
     file = segments.directory().resolve("reserve");
@@ -37,7 +37,7 @@ public final class DiskReserve implements Closeable {
   }
 
   /**
-   * Takes all room that it needs, or as much as there is.
+   * Takes all space that it needs, or as much as there is.
    *
    * @param activeBytes the size of the segment that is written to
    * @return why it is not whole; null if it is
@@ -45,7 +45,7 @@ public final class DiskReserve implements Closeable {
   public synchronized @Nullable IOException fill(long activeBytes) {
     largest = Math.max(largest, activeBytes);
     if (borrowers > 0) {
-      return new IOException("the disk is full, and room is being made");
+      return new IOException("the disk is full, and space is being freed");
     }
     try {
       grow();
@@ -83,7 +83,7 @@ public final class DiskReserve implements Closeable {
     }
   }
 
-  /** Zeros would take no room on a file system that compresses. */
+  /** Zeros would take no space on a file system that compresses. */
   private static byte[] noise(int length) {
     byte[] bytes = new byte[length];
     long state = 1;
@@ -100,7 +100,7 @@ public final class DiskReserve implements Closeable {
     T run() throws IOException;
   }
 
-  /** Runs a task, and if that fails, once more with the room of the reserve. */
+  /** Runs a task, and if that fails, once more with the space of the reserve. */
   public <T> T lendTo(Task<T> task) throws IOException {
     try {
       return task.run();
@@ -128,7 +128,7 @@ public final class DiskReserve implements Closeable {
     var unused = fill(0);
   }
 
-  /** Leaves the file, so that nobody takes its room before the next start. */
+  /** Leaves the file, so that nobody takes its space before the next start. */
   @Override
   public synchronized void close() throws IOException {
     Disk.Output open = out;

@@ -51,6 +51,6 @@ public final class EventCopies {
 
   public static AppendException noMemory() {
     return new AppendException(
-        AppendException.Reason.BUSY, "work-memory has no room for events of this size", -1);
+        AppendException.Reason.BUSY, "work-memory has too little left for events of this size", -1);
   }
 }

@@ -253,8 +253,7 @@ public final class EventSegments {
   public long open() throws IOException {
     List<EventSegment> found = new ArrayList<>();
     for (String name : disk.list(directory)) {
-      EventSegment segment = EventSegment.of(directory, name);
-      if (segment != null) {
+      if (EventSegment.of(directory, name) instanceof EventSegment segment) {
         found.add(segment);
       }
     }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SegmentWriter {
   /** How many bytes of headroom {@link #write} may use before the data. */
-  public static final int ROOM = WalDirectory.RECORD_HEAD + WalReader.mark(0, 0).length;
+  public static final int HEADROOM = WalDirectory.RECORD_HEAD + WalReader.mark(0, 0).length;
 
   /** The size to which a segment may grow if the next one can't be created. */
   private static final long SIZE_MAX = 1L << 30;
@@ -130,7 +130,7 @@ public final class SegmentWriter {
   /**
    * Writes records.
    *
-   * @param from the start of the records, preceded by {@link #ROOM} spare bytes
+   * @param from the start of the records, preceded by {@link #HEADROOM} spare bytes
    * @return the offset of the first
    * @throws IOException when nothing was written
    */
@@ -141,7 +141,7 @@ public final class SegmentWriter {
     int start = from;
     if (syncedSize > markedSize) {
       byte[] mark = WalReader.mark(logPosition(syncedSize), logPosition(size));
-      start = from - ROOM;
+      start = from - HEADROOM;
       System.arraycopy(mark, 0, a, start + WalDirectory.RECORD_HEAD, mark.length);
       EventRecord.putHead(a, start, mark.length);
     }
@@ -190,7 +190,7 @@ public final class SegmentWriter {
       paddedTo = size + padding.length;
     } catch (IOException e) {
       paddedTo = 0;
-      file.truncate(size); // there may be room for the events
+      file.truncate(size); // there may be space for the events
     }
   }
 
@@ -212,8 +212,7 @@ public final class SegmentWriter {
   public void sync() throws IOException {
     syncLock.lock();
     try {
-      IOException before = failure;
-      if (before != null) {
+      if (failure instanceof IOException before) {
         throw new IOException(before.getMessage(), before);
       }
       long upTo = size;
@@ -303,7 +302,7 @@ public final class SegmentWriter {
 
   private void end(Disk.Output file) {
     try {
-      write(new byte[ROOM], ROOM, ROOM);
+      write(new byte[HEADROOM], HEADROOM, HEADROOM);
       trim(file);
       sync();
     } catch (IOException e) {

@@ -53,8 +53,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   }
 
   public void poll() {
-    EventStore store = events.ifOpen();
-    if (store != null) {
+    if (events.ifOpen() instanceof EventStore store) {
       new StoreReplication(store).poll();
     }
   }
@@ -142,14 +141,13 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
     }
     return events.isWritable()
         ? null
-        : "cannot write events; its log says why. If its disk is full, make room, or use"
+        : "cannot write events; its log says why. If its disk is full, free space, or use"
             + " EVENT.DELETE or EVENT.RETAIN and then EVENT.SCAVENGE.";
   }
 
   @Override
   public void awaitAppends() {
-    EventStore store = events.ifOpen();
-    if (store != null) {
+    if (events.ifOpen() instanceof EventStore store) {
       new StoreReplication(store).awaitEnd();
     }
   }

@@ -1,8 +1,8 @@
 package io.hydrion.module.event.service;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.execution.Pause;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.state.Pause;
 import io.hydrion.module.event.AppendException;
 import io.hydrion.module.event.AppendException.Reason;
 import io.hydrion.module.event.AppendResult;
@@ -117,7 +117,7 @@ public final class EventReplication implements ReplicatedState {
       try {
         command = EventCopies.newBytes(COMMAND.length + digits + 2 + size + 2);
       } catch (AppendException e) {
-        LOG.warn("The heap has no room to pass events on. The replicas will ask for a full sync.");
+        LOG.warn("The heap is too full to pass events on. The replicas will ask for a full sync.");
         told = end;
         sendHeartbeat();
         return;
@@ -275,8 +275,7 @@ public final class EventReplication implements ReplicatedState {
   @Override
   public void drop() {
     hasNotes = false;
-    EventStore made = copy;
-    if (made != null) {
+    if (copy instanceof EventStore made) {
       copy = null;
       try {
         made.close();

@@ -72,7 +72,7 @@ public final class EventService implements AutoCloseable {
     ServerContext server = context.server();
     // The store renames whole directories, so it needs the real file system.
     disk =
-        context.disk() instanceof EncryptedDisk encrypted
+        server.disk() instanceof EncryptedDisk encrypted
             ? new EncryptedDisk(new FileDisk(), encrypted.keys())
             : new FileDisk();
     settings = server.settings();
@@ -83,7 +83,7 @@ public final class EventService implements AutoCloseable {
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, server.clientMemory());
     replication =
-        new EventReplication(this, server.journal(), context.replication(), context.pause());
+        new EventReplication(this, server.journal(), context.replication(), server.pause());
     checkDirectory();
   }
 
@@ -226,8 +226,7 @@ public final class EventService implements AutoCloseable {
         throw e;
       }
       replication.opened(open);
-      StorePeers others = peers;
-      if (others != null) {
+      if (peers instanceof StorePeers others) {
         new StoreReplication(open).join(others);
       }
       LOG.info("The event store is open, with {} positions", open.end());
@@ -377,8 +376,7 @@ public final class EventService implements AutoCloseable {
     lock.lock();
     try {
       isClosed = true;
-      EventStore open = store;
-      if (open != null) {
+      if (store instanceof EventStore open) {
         open.close();
       }
     } catch (IOException e) {

@@ -66,7 +66,7 @@ final class Appender {
   private static final int SPAN_MAX = 1 << 29;
 
   /** How often a disk that has refused a write is tried again. */
-  private static final long PROBE_NS = 1_000_000_000;
+  private static final long PROBE_NANOS = 1_000_000_000;
 
   private final EventIndex index;
   private final EventSegments segments;
@@ -101,15 +101,15 @@ final class Appender {
   private volatile long end;
 
   private long next;
-  private long probedNs;
+  private long probedNanos;
 
   /** Why the reserve is not whole in this turn, which then takes only what frees space. */
-  private @Nullable IOException noRoom;
+  private @Nullable IOException noSpace;
 
   /** What this turn has taken. */
   private List<AppendRequest> batch = List.of();
 
-  private final byte[] usualBuffer = new byte[SegmentWriter.ROOM + BATCH];
+  private final byte[] usualBuffer = new byte[SegmentWriter.HEADROOM + BATCH];
 
   /** The usual buffer, or a longer one from the pool. */
   private byte[] buffer = usualBuffer;
@@ -138,7 +138,7 @@ final class Appender {
     this.reserve = reserve;
     this.end = end;
     next = end;
-    probedNs = clock.nanos();
+    probedNanos = clock.nanos();
     isSyncedEach = durability.isSyncedEach();
     syncs = new SyncSchedule(durability, writer, clock, threads);
     this.clock = clock;
@@ -342,10 +342,10 @@ final class Appender {
   private boolean takeTurn() {
     List<AppendRequest> taken = new ArrayList<>();
     batch = taken;
-    to = SegmentWriter.ROOM;
+    to = SegmentWriter.HEADROOM;
     boolean hasWork = !queue.isEmpty();
     IOException obstacle = hasWork ? refusal() : null;
-    noRoom = hasWork && obstacle == null ? reserve.fill(writer.size()) : null;
+    noSpace = hasWork && obstacle == null ? reserve.fill(writer.size()) : null;
     int count = 0;
     for (; hasWork && to < BATCH && count < REQUESTS_MAX; count++) {
       AppendRequest request = queue.poll();
@@ -369,13 +369,13 @@ final class Appender {
         count += takeAll(request) - 1;
       }
     }
-    if (to > SegmentWriter.ROOM) {
+    if (to > SegmentWriter.HEADROOM) {
       commit();
     }
     if (!taken.isEmpty()) {
       notifyCallers(taken);
     }
-    if (to > SegmentWriter.ROOM) {
+    if (to > SegmentWriter.HEADROOM) {
       afterCommit();
     }
     syncs.syncIfDue();
@@ -385,9 +385,9 @@ final class Appender {
 
   private void probeIfDue() {
     if (segments.health().isWritable() || writer.failure() != null) {
-      probedNs = clock.nanos();
-    } else if (clock.nanos() - probedNs >= PROBE_NS) {
-      probedNs = clock.nanos();
+      probedNanos = clock.nanos();
+    } else if (clock.nanos() - probedNanos >= PROBE_NANOS) {
+      probedNanos = clock.nanos();
       if (reserve.fill(writer.size()) == null) {
         segments.health().probe();
       }
@@ -456,8 +456,7 @@ final class Appender {
         applyRecords(request, request.original);
         return;
       }
-      AppendException no = refusal.get();
-      if (no != null) {
+      if (refusal.get() instanceof AppendException no) {
         throw no;
       }
       if (request.original != null) {
@@ -465,8 +464,7 @@ final class Appender {
         return;
       }
       if (request.idDigest != null) {
-        AppendResult before = find(request, request.idDigest);
-        if (before != null) {
+        if (find(request, request.idDigest) instanceof AppendResult before) {
           request.where = new AppendResult(before.position(), before.version(), true);
           return;
         }
@@ -627,8 +625,8 @@ final class Appender {
   }
 
   private void accept(AppendRequest request, long position, long nextVersion, long timeMillis) {
-    if (noRoom != null && !request.freesSpace()) {
-      throw new AppendException(Reason.NOT_WRITTEN, noRoom);
+    if (noSpace != null && !request.freesSpace()) {
+      throw new AppendException(Reason.NOT_WRITTEN, noSpace);
     }
     int needed = to + request.size();
     if (needed > buffer.length) {
@@ -637,7 +635,7 @@ final class Appender {
     boolean isOfSnapshots = request.kind.isOfSnapshots();
     AppendResult where =
         new AppendResult(position, isOfSnapshots ? request.version : nextVersion, false);
-    request.offset = to - SegmentWriter.ROOM;
+    request.offset = to - SegmentWriter.HEADROOM;
     to =
         EventRecord.put(
             buffer,
@@ -648,7 +646,7 @@ final class Appender {
             request.content,
             request.following != null);
     if (request.isMoved || (request.original != null && request.original.isMoved())) {
-      EventRecord.markMoved(buffer, request.offset + SegmentWriter.ROOM);
+      EventRecord.markMoved(buffer, request.offset + SegmentWriter.HEADROOM);
     }
     if (request.kind == Kind.RETENTION) {
       retentions.index(request.key, position, nextVersion, request.content.data(), deletions::put);
@@ -681,8 +679,7 @@ final class Appender {
     EventSegment segment = writer.segment();
     for (AppendRequest request : batch) {
       for (AppendRequest part = request; part != null; part = part.following) {
-        AppendResult where = part.where;
-        if (where != null && !where.isDuplicate()) {
+        if (part.where instanceof AppendResult where && !where.isDuplicate()) {
           int position = (int) (where.position() - segment.first());
           segment.offsets().add(position, first + part.offset);
         }
@@ -700,7 +697,7 @@ final class Appender {
     deletions.forEach(index::delete);
     deletions.clear();
     end = next;
-    listener.appended(end, buffer, SegmentWriter.ROOM, to - SegmentWriter.ROOM);
+    listener.appended(end, buffer, SegmentWriter.HEADROOM, to - SegmentWriter.HEADROOM);
     if (!isSynced) {
       syncs.written(to);
     }
@@ -710,7 +707,7 @@ final class Appender {
     if (writer.failure() instanceof IOException failure) {
       throw failure; // the first attempt could not be undone
     }
-    return writer.write(buffer, SegmentWriter.ROOM, to);
+    return writer.write(buffer, SegmentWriter.HEADROOM, to);
   }
 
   /** Rolls back the records that could not be written, and every decision that depended on them. */

@@ -575,8 +575,7 @@ public final class EventStore implements Closeable {
       return;
     }
     isClosed = true;
-    Thread running = thread;
-    if (running != null) {
+    if (thread instanceof Thread running) {
       appender.stop();
       Uninterruptibles.run(running::join);
     }

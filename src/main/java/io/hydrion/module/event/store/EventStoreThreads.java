@@ -38,7 +38,7 @@ record EventStoreThreads(
     return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
   }
 
-  /** Runs all tasks on the thread that takes turns; for tests. */
+  /** Runs all tasks on the appender's thread; for tests. */
   static EventStoreThreads none() {
     return new EventStoreThreads(Runnable::run, Runnable::run, Runnable::run, Runnable::run);
   }

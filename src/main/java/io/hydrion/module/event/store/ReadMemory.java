@@ -26,7 +26,7 @@ public final class ReadMemory {
    * The size of a read is not known in advance. It begins with a small limit; if that is too low,
    * it gives its memory back and begins again with more. So nobody waits for memory while holding
    * some. Small and large reads wait in different queues. So do those that ask another node, whose
-   * answer may need memory here in turn. In each queue, users take turns, then their addresses, then
+   * answer may need memory here in turn. In each queue, users are served round-robin, then their addresses, then
    * the sizes of reads by powers of two.
    */
 
@@ -42,7 +42,7 @@ public final class ReadMemory {
   /**
    * Who reads.
    *
-   * @param flow by which it takes turns with others, as in a {@link FairQueue}
+   * @param flow by which it is queued, as in a {@link FairQueue}
    * @param isWanted whether it is still there
    */
   public record Reader(List<String> flow, BooleanSupplier isWanted) {
@@ -70,7 +70,9 @@ public final class ReadMemory {
     }
   }
 
-  /** A semaphore whose waiters take turns by their flows, and give up when their clients do. */
+  /**
+   * A semaphore whose waiters are queued fairly by their flows, and give up when their clients do.
+   */
   private static final class Permits {
     private record Waiter(int permits, CountDownLatch granted) {}
 
@@ -142,7 +144,7 @@ public final class ReadMemory {
   /**
    * Runs a read as soon as there is memory for it.
    *
-   * @throws AppendException when the reader has gone, or the heap has no room
+   * @throws AppendException when the reader has gone, or the heap is full
    */
   <T> Held<T> read(boolean isForwarded, Reader reader, Read<T> read) throws IOException {
     if (queueBytes == 0) {

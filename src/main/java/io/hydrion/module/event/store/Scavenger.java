@@ -34,7 +34,7 @@ import java.util.function.Consumer;
 final class Scavenger {
 
   /** The shortest pause between two sweeps for expired events. */
-  static final long SWEEP_NS = TimeUnit.MINUTES.toNanos(1);
+  static final long SWEEP_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** The pause is also this many times as long as the last sweep. */
   private static final int PAUSE_FACTOR = 50;
@@ -52,7 +52,7 @@ final class Scavenger {
   private final Appender appender;
   private final EventStoreThreads threads;
   private final Clock clock;
-  private volatile long dueNs;
+  private volatile long dueNanos;
   private volatile boolean isSweeping;
 
   Scavenger(
@@ -70,7 +70,7 @@ final class Scavenger {
     this.appender = appender;
     this.threads = threads;
     this.clock = clock;
-    dueNs = clock.nanos() + SWEEP_NS;
+    dueNanos = clock.nanos() + SWEEP_NANOS;
   }
 
   /** What to do with a record. */
@@ -163,7 +163,7 @@ final class Scavenger {
 
   /** Starts a sweep in the background if one is due. For the appending thread. */
   void sweepIfDue() {
-    if (isSweeping || clock.nanos() - dueNs < 0) {
+    if (isSweeping || clock.nanos() - dueNanos < 0) {
       return;
     }
     isSweeping = true;
@@ -173,7 +173,8 @@ final class Scavenger {
           try {
             sweep();
           } finally {
-            dueNs = clock.nanos() + Math.max(SWEEP_NS, PAUSE_FACTOR * (clock.nanos() - start));
+            dueNanos =
+                clock.nanos() + Math.max(SWEEP_NANOS, PAUSE_FACTOR * (clock.nanos() - start));
             isSweeping = false;
           }
         });

@@ -79,7 +79,7 @@ public final class StoreReplication {
     return records(from, ReadMemory.UNLIMITED);
   }
 
-  /** As above, once room has been made for large events. */
+  /** As above, once space has been reserved for large events. */
   public Records records(long from, ReadMemory memory) throws IOException {
     try (ReadMemory.Held<Records> held =
         memory.read(

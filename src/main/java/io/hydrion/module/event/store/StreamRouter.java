@@ -275,8 +275,7 @@ final class StreamRouter {
     questions.acquireUninterruptibly();
     try {
       for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        ByteBuffer answer = result(peers.askOwner(stream, question));
-        if (answer != null) {
+        if (result(peers.askOwner(stream, question)) instanceof ByteBuffer answer) {
           return answer;
         }
         LockSupport.parkNanos(RETRY_NANOS);

@@ -12,10 +12,10 @@ import java.util.concurrent.TimeUnit;
  * thread.
  */
 final class SyncSchedule {
-  private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(1);
+  private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final SyncPolicy durability;
-  private final long intervalNs;
+  private final long intervalNanos;
   private final SegmentWriter writer;
   private final Clock clock;
   private final EventStoreThreads threads;
@@ -24,14 +24,14 @@ final class SyncSchedule {
   private long bytes;
 
   /** When the next sync is due, if there are unsynced bytes. */
-  private long dueNs;
+  private long dueNanos;
 
   private volatile boolean isSyncing;
 
   SyncSchedule(
       SyncPolicy durability, SegmentWriter writer, Clock clock, EventStoreThreads threads) {
     this.durability = durability;
-    intervalNs = durability.isSyncedEach() ? IDLE_NS : durability.interval().toNanos();
+    intervalNanos = durability.isSyncedEach() ? IDLE_NANOS : durability.interval().toNanos();
     this.writer = writer;
     this.clock = clock;
     this.threads = threads;
@@ -39,18 +39,18 @@ final class SyncSchedule {
 
   /** Records bytes that were acknowledged without a sync. */
   void written(int count) {
-    dueNs = bytes == 0 ? clock.nanos() + intervalNs : dueNs;
+    dueNanos = bytes == 0 ? clock.nanos() + intervalNanos : dueNanos;
     bytes += count;
   }
 
   /** The time until the next sync is due. */
   long nanosLeft() {
-    return bytes == 0 ? IDLE_NS : Math.max(1, dueNs - clock.nanos());
+    return bytes == 0 ? IDLE_NANOS : Math.max(1, dueNanos - clock.nanos());
   }
 
   /** Asks for a sync if one is due; waits for it when the last one is not over yet. */
   void syncIfDue() {
-    if (bytes == 0 || (bytes < durability.bytes() && clock.nanos() - dueNs < 0)) {
+    if (bytes == 0 || (bytes < durability.bytes() && clock.nanos() - dueNanos < 0)) {
       return;
     }
     bytes = 0;

@@ -26,32 +26,28 @@ import org.jspecify.annotations.Nullable;
 public final class JsonArrayCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row("JSON.ARRAPPEND", -4, "1.0.0", WRITE | DENYOOM, "key path value [value ...]")
+          row("JSON.ARRAPPEND", -4, "1.0.0", WRITE | DENYOOM)
+              .syntax("key path value [value ...]")
               .summary("Appends values to arrays in a JSON document.")
               .run(handler(JsonArrayCommands::append)),
-          row(
-                  "JSON.ARRINSERT",
-                  -5,
-                  "1.0.0",
-                  WRITE | DENYOOM,
-                  "key path index:integer value [value ...]")
+          row("JSON.ARRINSERT", -5, "1.0.0", WRITE | DENYOOM)
+              .syntax("key path index:integer value [value ...]")
               .summary("Inserts values into arrays in a JSON document.")
               .run(handler(JsonArrayCommands::insert)),
-          row("JSON.ARRTRIM", 5, "1.0.0", WRITE, "key path start:integer stop:integer")
+          row("JSON.ARRTRIM", 5, "1.0.0", WRITE)
+              .syntax("key path start:integer stop:integer")
               .summary("Keeps only a range of arrays in a JSON document.")
               .run(handler(JsonArrayCommands::trim)),
-          row("JSON.ARRPOP", -2, "1.0.0", WRITE, "key [path [index:integer]]")
+          row("JSON.ARRPOP", -2, "1.0.0", WRITE)
+              .syntax("key [path [index:integer]]")
               .summary("Removes and returns an element of arrays in a JSON document.")
               .run(handler(JsonArrayCommands::pop)),
-          row(
-                  "JSON.ARRINDEX",
-                  -4,
-                  "1.0.0",
-                  READONLY,
-                  "key path value [start:integer [stop:integer]]")
+          row("JSON.ARRINDEX", -4, "1.0.0", READONLY)
+              .syntax("key path value [start:integer [stop:integer]]")
               .summary("Finds a value in arrays of a JSON document.")
               .run(handler(JsonArrayCommands::index)),
-          row("JSON.ARRLEN", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.ARRLEN", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Counts the elements of arrays in a JSON document.")
               .run(handler(call -> call.replySizes(Wanted.ARRAY))));
 

@@ -81,15 +81,13 @@ final class JsonCall {
   }
 
   /** Begins the row of a command whose first argument is its key. */
-  static CommandDefinition.Builder row(
-      String name, int arity, String since, int flags, String syntax) {
-    return rowWithoutKey(name, arity, since, flags, syntax)
+  static CommandDefinition.Builder row(String name, int arity, String since, int flags) {
+    return rowWithoutKey(name, arity, since, flags)
         .keys(1, 1, 1, (flags & WRITE) != 0 ? "RW ACCESS UPDATE" : "RO ACCESS");
   }
 
-  static CommandDefinition.Builder rowWithoutKey(
-      String name, int arity, String since, int flags, String syntax) {
-    return CommandDefinition.row(name, arity, "json", since, flags | MODULE, syntax)
+  static CommandDefinition.Builder rowWithoutKey(String name, int arity, String since, int flags) {
+    return CommandDefinition.row(name, arity, "json", since, flags | MODULE)
         .complexity("O(N), N = the values that the path visits and the command handles");
   }
 
@@ -121,7 +119,7 @@ final class JsonCall {
     if (request.isReplaying()) {
       JsonValue.checkHeap(heldBytes, newBytes);
     } else {
-      request.reserve(Math.max(0, heldBytes - reservedBytes));
+      request.memory().reserve(Math.max(0, heldBytes - reservedBytes));
       reservedBytes = Math.max(reservedBytes, heldBytes);
     }
   }

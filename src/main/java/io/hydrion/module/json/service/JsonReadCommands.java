@@ -35,29 +35,30 @@ import java.util.Set;
 public final class JsonReadCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "JSON.GET",
-                  -2,
-                  "1.0.0",
-                  READONLY,
-                  "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]")
+          row("JSON.GET", -2, "1.0.0", READONLY)
+              .syntax("key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]")
               .summary("Returns values of a JSON document as text.")
               .run(handler(JsonReadCommands::get)),
-          rowWithoutKey("JSON.MGET", -3, "1.0.0", READONLY, "key [key ...] path")
+          rowWithoutKey("JSON.MGET", -3, "1.0.0", READONLY)
+              .syntax("key [key ...] path")
               .keys(1, -2, 1, "RO ACCESS")
               .trait(CommandTrait.GATHERS_KEYS)
               .summary("Returns the values at one path in several JSON documents.")
               .run(handler(JsonReadCommands::getMany)),
-          row("JSON.RESP", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.RESP", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Returns values of a JSON document in the types of RESP.")
               .run(handler(JsonReadCommands::resp)),
-          row("JSON.TYPE", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.TYPE", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Returns the types of values in a JSON document.")
               .run(handler(JsonReadCommands::type)),
-          row("JSON.OBJKEYS", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.OBJKEYS", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Returns the names of the members of JSON objects.")
               .run(handler(JsonReadCommands::objectKeys)),
-          row("JSON.OBJLEN", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.OBJLEN", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Counts the members of JSON objects.")
               .run(handler(JsonReadCommands::objectLength)),
           debug());
@@ -69,21 +70,15 @@ public final class JsonReadCommands {
 
   private static CommandDefinition debug() {
     CommandDefinition debug =
-        rowWithoutKey("JSON.DEBUG", -2, "1.0.0", 0, "")
-            .summary("Inspects JSON documents.")
-            .container();
+        rowWithoutKey("JSON.DEBUG", -2, "1.0.0", 0).summary("Inspects JSON documents.").container();
     debug
-        .sub("MEMORY", -3, "1.0.0", READONLY | MODULE, "key [path]")
+        .sub("MEMORY", -3, "1.0.0", READONLY | MODULE)
+        .syntax("key [path]")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(N), N = the values that the path visits")
         .summary("Returns the bytes that values of a JSON document take.")
         .run(handler(JsonReadCommands::memory));
-    debug
-        .help("1.0.0")
-        .run(
-            Help.of(
-                "JSON.DEBUG",
-                "MEMORY <key> [<path>]\n    Return the bytes that the values at a path take."));
+    debug.help("1.0.0").run(Help::subcommands);
     return debug;
   }
 
@@ -106,7 +101,8 @@ public final class JsonReadCommands {
         if (paths.isEmpty()) { // after a path, Redis ignores it in RESP2
           JsonReplyFormat.requireResp3(call.out);
         }
-      } else if (!request.is(i, "noescape")) { // which old clients send; nothing is escaped in vain
+      } else if (!request.is(
+          i, "noescape")) { // which old clients send; nothing is escaped needlessly
         call.budget.hold(ENTRY_BYTES + (long) request.length(i));
         paths.add(i);
       }

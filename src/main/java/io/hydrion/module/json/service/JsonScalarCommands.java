@@ -19,22 +19,28 @@ import org.jspecify.annotations.Nullable;
 public final class JsonScalarCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row("JSON.NUMINCRBY", 4, "1.0.0", WRITE | DENYOOM, "key path value:double")
+          row("JSON.NUMINCRBY", 4, "1.0.0", WRITE | DENYOOM)
+              .syntax("key path value:double")
               .summary("Adds to numbers in a JSON document.")
               .run(handler(call -> calculate(call, JsonNumbers::add))),
-          row("JSON.NUMMULTBY", 4, "1.0.0", WRITE | DENYOOM, "key path value:double")
+          row("JSON.NUMMULTBY", 4, "1.0.0", WRITE | DENYOOM)
+              .syntax("key path value:double")
               .summary("Multiplies numbers in a JSON document.")
               .run(handler(call -> calculate(call, JsonNumbers::multiply))),
-          row("JSON.NUMPOWBY", 4, "2.0.0", WRITE | DENYOOM, "key path value:double")
+          row("JSON.NUMPOWBY", 4, "2.0.0", WRITE | DENYOOM)
+              .syntax("key path value:double")
               .summary("Raises numbers in a JSON document to a power.")
               .run(handler(call -> calculate(call, JsonNumbers::power))),
-          row("JSON.STRAPPEND", -3, "1.0.0", WRITE | DENYOOM, "key [path] value")
+          row("JSON.STRAPPEND", -3, "1.0.0", WRITE | DENYOOM)
+              .syntax("key [path] value")
               .summary("Appends to strings in a JSON document.")
               .run(handler(JsonScalarCommands::append)),
-          row("JSON.STRLEN", -2, "1.0.0", READONLY, "key [path]")
+          row("JSON.STRLEN", -2, "1.0.0", READONLY)
+              .syntax("key [path]")
               .summary("Returns the lengths of strings in a JSON document, in bytes.")
               .run(handler(call -> call.replySizes(Wanted.STRING))),
-          row("JSON.TOGGLE", 3, "2.0.0", WRITE | DENYOOM, "key path")
+          row("JSON.TOGGLE", 3, "2.0.0", WRITE | DENYOOM)
+              .syntax("key path")
               .summary("Negates booleans in a JSON document.")
               .run(handler(JsonScalarCommands::toggle)));
 

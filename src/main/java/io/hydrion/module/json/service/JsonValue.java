@@ -32,7 +32,7 @@ public final class JsonValue implements ObjectValue {
 
   private static final int OVERHEAD = 16;
 
-  /** How much room there must be for the next parts of a document, in bytes. */
+  /** How much space there must be for the next parts of a document, in bytes. */
   private static final int HEADROOM = 1 << 20;
 
   private Json document;

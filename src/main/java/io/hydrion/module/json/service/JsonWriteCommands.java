@@ -33,26 +33,31 @@ import org.jspecify.annotations.Nullable;
 public final class JsonWriteCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row("JSON.SET", -4, "1.0.0", WRITE | DENYOOM, "key path value [condition=<NX | XX>]")
+          row("JSON.SET", -4, "1.0.0", WRITE | DENYOOM)
+              .syntax("key path value [condition=<NX | XX>]")
               .summary("Sets a JSON document, or values in one.")
               .run(handler(JsonWriteCommands::set)),
-          rowWithoutKey(
-                  "JSON.MSET", -4, "2.6.0", WRITE | DENYOOM, "key path value [key path value ...]")
+          rowWithoutKey("JSON.MSET", -4, "2.6.0", WRITE | DENYOOM)
+              .syntax("key path value [key path value ...]")
               .keys(1, -1, 3, "RW ACCESS UPDATE")
               .trait(CommandTrait.SPLITS_ON_REQUEST)
               .summary("Sets values in several JSON documents, all or none.")
               .run(handler(JsonWriteCommands::setMany)),
-          row("JSON.MERGE", 4, "2.6.0", WRITE | DENYOOM, "key path value")
+          row("JSON.MERGE", 4, "2.6.0", WRITE | DENYOOM)
+              .syntax("key path value")
               .summary("Applies a merge patch to values in a JSON document.")
               .run(handler(JsonWriteCommands::merge)),
-          row("JSON.DEL", -2, "1.0.0", WRITE, "key [path]")
+          row("JSON.DEL", -2, "1.0.0", WRITE)
+              .syntax("key [path]")
               .summary("Deletes a JSON document, or values in one.")
               .run(handler(JsonWriteCommands::delete)),
-          row("JSON.FORGET", -2, "1.0.0", WRITE, "key [path]")
+          row("JSON.FORGET", -2, "1.0.0", WRITE)
+              .syntax("key [path]")
               .event("json.del")
               .summary("Is another name for JSON.DEL.")
               .run(handler(JsonWriteCommands::delete)),
-          row("JSON.CLEAR", -2, "2.0.0", WRITE, "key [path]")
+          row("JSON.CLEAR", -2, "2.0.0", WRITE)
+              .syntax("key [path]")
               .summary("Empties arrays and objects in a JSON document, and sets numbers to 0.")
               .run(handler(JsonWriteCommands::clear)));
 

@@ -11,12 +11,12 @@ import static io.hydrion.module.sketch.command.FilterAccess.valueAfter;
 import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
 import static io.hydrion.module.sketch.command.SketchAccess.READS;
 import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
 import static io.hydrion.module.sketch.command.SketchAccess.bounded;
 import static io.hydrion.module.sketch.command.SketchAccess.existing;
 import static io.hydrion.module.sketch.command.SketchAccess.fraction;
 import static io.hydrion.module.sketch.command.SketchAccess.indexOf;
 import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.real;
 import static io.hydrion.module.sketch.command.SketchAccess.require;
 import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
@@ -28,8 +28,8 @@ import static io.hydrion.protocol.spec.CommandFlags.FAST;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
 import io.hydrion.module.sketch.BloomValue;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.ScalableFilter.Addition;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
@@ -45,12 +45,8 @@ import java.util.function.IntFunction;
 public final class BloomCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "BF.RESERVE",
-                  -4,
-                  "bloom",
-                  SINCE,
-                  GROWS,
+          row("BF.RESERVE", -4, "bloom", SINCE, GROWS)
+              .syntax(
                   "key error-rate:double capacity:integer [EXPANSION expansion:integer]"
                       + " [NONSCALING]")
               .keys(1, 1, 1, "RW INSERT")
@@ -67,12 +63,8 @@ public final class BloomCommands {
               .complexity("O(N * K), N = items, K = hashes")
               .summary("Adds items to a Bloom filter.")
               .run(bounded(BloomCommands::add)),
-          row(
-                  "BF.INSERT",
-                  -4,
-                  "bloom",
-                  SINCE,
-                  GROWS,
+          row("BF.INSERT", -4, "bloom", SINCE, GROWS)
+              .syntax(
                   "key [CAPACITY capacity:integer] [ERROR error:double] [EXPANSION"
                       + " expansion:integer] [NOCREATE] [NONSCALING] ITEMS item [item ...]")
               .keys(1, 1, 1, "RW ACCESS INSERT")
@@ -94,13 +86,8 @@ public final class BloomCommands {
               .complexity("O(1)")
               .summary("Returns the number of items that a Bloom filter has taken as new.")
               .run(bounded(BloomCommands::card)),
-          row(
-                  "BF.INFO",
-                  -2,
-                  "bloom",
-                  SINCE,
-                  READS | FAST,
-                  "key field=[CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]")
+          row("BF.INFO", -2, "bloom", SINCE, READS | FAST)
+              .syntax("key field=[CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]")
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Describes a Bloom filter.")
@@ -152,7 +139,7 @@ public final class BloomCommands {
               Math.min(errorRate, ERROR_RATE_MAX),
               isScaling && expansion > 0,
               (int) expansion,
-              allowance(request));
+              quota(request));
       FilterAccess.storeNew(request, entry, filter, "BF.LOADCHUNK");
       return filter;
     }
@@ -234,11 +221,11 @@ public final class BloomCommands {
         mayCreate && !entry.exists()
             ? options.create(request, entry)
             : existing(request, entry, BloomValue.class, NOT_FOUND);
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     IntFunction<Addition> add =
         i -> {
           Addition outcome =
-              filter.add(request.bytes(i), request.offset(i), request.length(i), allowance);
+              filter.add(request.bytes(i), request.offset(i), request.length(i), quota);
           require(
               outcome != Addition.FULL,
               filter.isScaling()
@@ -335,9 +322,7 @@ public final class BloomCommands {
     Entry entry = request.writeKey(1);
     if (cursor == HEADER_CURSOR && !entry.exists()) {
       try {
-        request
-            .db()
-            .setObject(entry, BloomValue.ofHeader(chunk, allowance(request)), Partition.NEVER);
+        request.db().setObject(entry, BloomValue.ofHeader(chunk, quota(request)), Partition.NEVER);
       } catch (IOException invalid) {
         throw new CommandError(BAD_DATA);
       }

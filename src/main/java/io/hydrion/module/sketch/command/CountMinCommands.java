@@ -4,13 +4,13 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
 import static io.hydrion.module.sketch.command.SketchAccess.READS;
 import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
 import static io.hydrion.module.sketch.command.SketchAccess.bounded;
 import static io.hydrion.module.sketch.command.SketchAccess.existing;
 import static io.hydrion.module.sketch.command.SketchAccess.field;
 import static io.hydrion.module.sketch.command.SketchAccess.fraction;
 import static io.hydrion.module.sketch.command.SketchAccess.indexOf;
 import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
 import static io.hydrion.module.sketch.command.SketchAccess.require;
 import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
@@ -19,8 +19,8 @@ import static io.hydrion.protocol.spec.CommandFlags.FAST;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
 import io.hydrion.module.sketch.CountMinValue;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.KeySpec;
@@ -54,13 +54,8 @@ public final class CountMinCommands {
               .complexity("O(N * D), N = items, D = depth")
               .summary("Estimates the counts of items in a count-min sketch.")
               .run(bounded(CountMinCommands::query)),
-          row(
-                  "CMS.MERGE",
-                  -4,
-                  "cms",
-                  SINCE,
-                  GROWS,
-                  "destination numkeys source [source ...] [WEIGHTS weight [weight ...]]")
+          row("CMS.MERGE", -4, "cms", SINCE, GROWS)
+              .syntax("destination numkeys source [source ...] [WEIGHTS weight [weight ...]]")
               .keys(1, 1, 1, "RW UPDATE")
               .keys(KeySpec.keyNum(2, "RO ACCESS"))
               .complexity("O(N), N = counters of all sources")
@@ -102,13 +97,13 @@ public final class CountMinCommands {
     require(width <= Long.MAX_VALUE / Integer.BYTES / depth, "CMS: invalid init arguments");
     request
         .db()
-        .setObject(entry, CountMinValue.create(width, depth, allowance(request)), Partition.NEVER);
+        .setObject(entry, CountMinValue.create(width, depth, quota(request)), Partition.NEVER);
   }
 
   private static void spendOnItems(Request request, CountMinValue sketch, int step) {
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     for (int i = 2; i < request.argc(); i += step) {
-      allowance.spend(CountMinValue.steps(sketch.depth(), request.length(i)));
+      quota.spend(CountMinValue.steps(sketch.depth(), request.length(i)));
     }
   }
 

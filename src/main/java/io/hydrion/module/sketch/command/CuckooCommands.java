@@ -12,12 +12,12 @@ import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
 import static io.hydrion.module.sketch.command.SketchAccess.READS;
 import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
 import static io.hydrion.module.sketch.command.SketchAccess.WRITES;
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
 import static io.hydrion.module.sketch.command.SketchAccess.bounded;
 import static io.hydrion.module.sketch.command.SketchAccess.existing;
 import static io.hydrion.module.sketch.command.SketchAccess.field;
 import static io.hydrion.module.sketch.command.SketchAccess.indexOf;
 import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.require;
 import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
 import static io.hydrion.module.sketch.command.SketchModule.CF_BUCKET_SIZE;
@@ -31,8 +31,8 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
 import io.hydrion.module.sketch.CuckooValue;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.ScalableFilter.Addition;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
@@ -48,12 +48,8 @@ import java.util.function.IntFunction;
 public final class CuckooCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "CF.RESERVE",
-                  -3,
-                  "cuckoo",
-                  SINCE,
-                  GROWS,
+          row("CF.RESERVE", -3, "cuckoo", SINCE, GROWS)
+              .syntax(
                   "key capacity:integer [BUCKETSIZE size:integer] [MAXITERATIONS"
                       + " iterations:integer] [EXPANSION expansion:integer]")
               .keys(1, 1, 1, "RW INSERT")
@@ -70,24 +66,14 @@ public final class CuckooCommands {
               .complexity("O(K), K = sub-filters + iterations")
               .summary("Adds an item to a cuckoo filter unless it seems to be there.")
               .run(bounded((request, out) -> add(request, out, true))),
-          row(
-                  "CF.INSERT",
-                  -4,
-                  "cuckoo",
-                  SINCE,
-                  GROWS,
-                  "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
+          row("CF.INSERT", -4, "cuckoo", SINCE, GROWS)
+              .syntax("key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N * K), N = items, K = sub-filters + iterations")
               .summary("Adds items to a cuckoo filter.")
               .run(bounded((request, out) -> insert(request, out, false))),
-          row(
-                  "CF.INSERTNX",
-                  -4,
-                  "cuckoo",
-                  SINCE,
-                  GROWS,
-                  "key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
+          row("CF.INSERTNX", -4, "cuckoo", SINCE, GROWS)
+              .syntax("key [CAPACITY capacity:integer] [NOCREATE] ITEMS item [item ...]")
               .keys(1, 1, 1, "RW ACCESS INSERT")
               .complexity("O(N * K), N = items, K = sub-filters + iterations")
               .summary("Adds items to a cuckoo filter unless they seem to be there.")
@@ -175,7 +161,7 @@ public final class CuckooCommands {
   private static void create(
       Request request, Entry entry, long capacity, int bucketSize, int kicksMax, int expansion) {
     CuckooValue filter =
-        CuckooValue.create(capacity, bucketSize, kicksMax, expansion, allowance(request));
+        CuckooValue.create(capacity, bucketSize, kicksMax, expansion, quota(request));
     FilterAccess.storeNew(request, entry, filter, "CF.LOADCHUNK");
   }
 
@@ -239,14 +225,14 @@ public final class CuckooCommands {
     require(
         filter.subFilterCount() < settings.get(CF_MAX_EXPANSIONS) || request.isReplaying(),
         "Maximum expansions reached");
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     IntFunction<Addition> add =
         i ->
             onlyNew
                     && filter.mayContain(
-                        request.bytes(i), request.offset(i), request.length(i), allowance)
+                        request.bytes(i), request.offset(i), request.length(i), quota)
                 ? Addition.PRESENT
-                : filter.add(request.bytes(i), request.offset(i), request.length(i), allowance);
+                : filter.add(request.bytes(i), request.offset(i), request.length(i), quota);
     return batch
         .add(entry, add, Addition.ADDED::equals)
         .logAs(onlyNew ? "CF.INSERTNX" : "CF.INSERT", "ITEMS");
@@ -261,8 +247,7 @@ public final class CuckooCommands {
     out.integer(
         filter == null
             ? 0
-            : filter.count(
-                request.bytes(2), request.offset(2), request.length(2), allowance(request)));
+            : filter.count(request.bytes(2), request.offset(2), request.length(2), quota(request)));
   }
 
   private static void delete(Request request, RespWriter out) {
@@ -272,7 +257,7 @@ public final class CuckooCommands {
       throw new CommandError("Not found");
     }
     boolean isRemoved =
-        filter.remove(request.bytes(2), request.offset(2), request.length(2), allowance(request));
+        filter.remove(request.bytes(2), request.offset(2), request.length(2), quota(request));
     if (isRemoved) {
       request.db().changedObject(entry);
     }
@@ -335,9 +320,7 @@ public final class CuckooCommands {
     if (cursor == HEADER_CURSOR) {
       require(request.db().object(entry, CuckooValue.class) == null, EXISTS);
       try {
-        request
-            .db()
-            .setObject(entry, CuckooValue.ofHeader(chunk, allowance(request)), Partition.NEVER);
+        request.db().setObject(entry, CuckooValue.ofHeader(chunk, quota(request)), Partition.NEVER);
       } catch (IOException invalid) {
         throw new CommandError("Invalid header");
       }

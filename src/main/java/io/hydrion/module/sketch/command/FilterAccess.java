@@ -1,11 +1,11 @@
 package io.hydrion.module.sketch.command;
 
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
 import static io.hydrion.module.sketch.command.SketchAccess.requireArity;
 
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.ScalableFilter;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -49,12 +49,11 @@ final class FilterAccess {
   /** EXISTS and MEXISTS. */
   static void exists(Request request, RespWriter out, Class<? extends ScalableFilter> type) {
     ScalableFilter filter = orNull(request, request.readKey(1), type);
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     IntPredicate isThere =
         i ->
             filter != null
-                && filter.mayContain(
-                    request.bytes(i), request.offset(i), request.length(i), allowance);
+                && filter.mayContain(request.bytes(i), request.offset(i), request.length(i), quota);
     if (request.command().arity() > 0) {
       out.bool(isThere.test(2));
     } else {

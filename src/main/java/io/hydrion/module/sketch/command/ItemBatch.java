@@ -3,7 +3,7 @@ package io.hydrion.module.sketch.command;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.NoMemoryException;
-import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -38,7 +38,7 @@ final class ItemBatch<T> {
     this.first = first;
     this.step = step;
     int count = (request.argc() - first) / step;
-    request.reserve((long) Long.BYTES * count);
+    request.memory().reserve((long) Long.BYTES * count);
     outcomes = new ArrayList<>(count);
   }
 
@@ -53,7 +53,7 @@ final class ItemBatch<T> {
       }
     } catch (CommandError e) {
       error = e.getMessage();
-    } catch (Allowance.ExceededException e) {
+    } catch (Quota.ExceededException e) {
       error = SketchAccess.TOO_MUCH_WORK;
     } catch (NoMemoryException e) {
       if (!hasChanged || request.isReplaying()) {

@@ -3,7 +3,7 @@ package io.hydrion.module.sketch.command;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.Sketch;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
@@ -35,23 +35,23 @@ final class SketchAccess {
 
   private SketchAccess() {}
 
-  /** Replies an error when a handler exceeds its {@link #allowance}. */
+  /** Replies an error when a handler exceeds its {@link #quota}. */
   static CommandHandler bounded(CommandHandler handler) {
     return (request, out) -> {
       try {
         handler.handle(request, out);
-      } catch (Allowance.ExceededException e) {
+      } catch (Quota.ExceededException e) {
         throw new CommandError(TOO_MUCH_WORK);
       }
     };
   }
 
   /** The limits of a command. What has run elsewhere is limited only by the heap. */
-  static Allowance allowance(Request request) {
+  static Quota quota(Request request) {
     if (request.isReplaying()) {
-      return Allowance.ofBytes(Long.MAX_VALUE);
+      return Quota.ofBytes(Long.MAX_VALUE);
     }
-    return new Allowance(
+    return new Quota(
         STEPS_FREE + STEPS_PER_BYTE * request.byteCount(),
         (bytes, more) -> {
           require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
@@ -133,7 +133,7 @@ final class SketchAccess {
   static void replyEach(
       Request request, RespWriter out, IntToLongFunction answer, LongConsumer element) {
     int count = request.argc() - 2;
-    request.reserve((long) Long.BYTES * count);
+    request.memory().reserve((long) Long.BYTES * count);
     long[] answers = new long[count];
     Arrays.setAll(answers, i -> answer.applyAsLong(i + 2));
     replyEach(request, out, i -> element.accept(answers[i - 2]));

@@ -4,11 +4,11 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
 import static io.hydrion.module.sketch.command.SketchAccess.READS;
 import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
 import static io.hydrion.module.sketch.command.SketchAccess.bounded;
 import static io.hydrion.module.sketch.command.SketchAccess.existing;
 import static io.hydrion.module.sketch.command.SketchAccess.field;
 import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.real;
 import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
 import static io.hydrion.module.sketch.command.SketchAccess.require;
@@ -18,7 +18,7 @@ import static io.hydrion.protocol.spec.CommandFlags.FAST;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.TDigestValue;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
@@ -33,13 +33,8 @@ import java.util.List;
 public final class TDigestCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "TDIGEST.CREATE",
-                  -2,
-                  "tdigest",
-                  SINCE,
-                  GROWS | FAST,
-                  "key [COMPRESSION compression:integer]")
+          row("TDIGEST.CREATE", -2, "tdigest", SINCE, GROWS | FAST)
+              .syntax("key [COMPRESSION compression:integer]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(1)")
               .summary("Creates an empty t-digest.")
@@ -54,12 +49,8 @@ public final class TDigestCommands {
               .complexity("O(N log C + C), N = values, C = compression")
               .summary("Adds values to a t-digest.")
               .run(bounded(TDigestCommands::add)),
-          row(
-                  "TDIGEST.MERGE",
-                  -4,
-                  "tdigest",
-                  SINCE,
-                  GROWS,
+          row("TDIGEST.MERGE", -4, "tdigest", SINCE, GROWS)
+              .syntax(
                   "destination numkeys source [source ...] [COMPRESSION compression:integer]"
                       + " [OVERRIDE]")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
@@ -132,14 +123,14 @@ public final class TDigestCommands {
   /** The digest at the key, to be searched once for each further argument. */
   private static TDigestValue read(Request request) {
     TDigestValue digest = digest(request, request.readKey(1));
-    allowance(request).spend((request.argc() - 2L) * digest.centroids());
+    quota(request).spend((request.argc() - 2L) * digest.centroids());
     return digest;
   }
 
   /** The arguments after the key. */
   private static double[] reals(Request request, String name) {
     int count = request.argc() - 2;
-    request.reserve((long) Double.BYTES * count);
+    request.memory().reserve((long) Double.BYTES * count);
     double[] values = new double[count];
     String error = ERR + "error parsing " + name;
     Arrays.setAll(values, i -> real(request, i + 2, error));
@@ -186,7 +177,7 @@ public final class TDigestCommands {
       require(Double.isFinite(value), ERR + "val parameter needs to be a finite number");
     }
     try {
-      digest.add(values, allowance(request));
+      digest.add(values, quota(request));
     } catch (ArithmeticException e) {
       throw new CommandError(OVERFLOW);
     }
@@ -221,9 +212,9 @@ public final class TDigestCommands {
     }
     int byDefault = old == null ? highest : old.compression();
     TDigestValue sum = new TDigestValue(compression > 0 ? compression : byDefault);
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     try {
-      sources.forEach(source -> sum.add(source, allowance));
+      sources.forEach(source -> sum.add(source, quota));
     } catch (ArithmeticException e) {
       throw new CommandError(OVERFLOW);
     }

@@ -4,11 +4,11 @@ import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.module.sketch.command.SketchAccess.GROWS;
 import static io.hydrion.module.sketch.command.SketchAccess.READS;
 import static io.hydrion.module.sketch.command.SketchAccess.SINCE;
-import static io.hydrion.module.sketch.command.SketchAccess.allowance;
 import static io.hydrion.module.sketch.command.SketchAccess.bounded;
 import static io.hydrion.module.sketch.command.SketchAccess.existing;
 import static io.hydrion.module.sketch.command.SketchAccess.field;
 import static io.hydrion.module.sketch.command.SketchAccess.integer;
+import static io.hydrion.module.sketch.command.SketchAccess.quota;
 import static io.hydrion.module.sketch.command.SketchAccess.real;
 import static io.hydrion.module.sketch.command.SketchAccess.replyEach;
 import static io.hydrion.module.sketch.command.SketchAccess.require;
@@ -17,7 +17,7 @@ import static io.hydrion.protocol.spec.CommandFlags.FAST;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.module.sketch.Allowance;
+import io.hydrion.module.sketch.Quota;
 import io.hydrion.module.sketch.TopKValue;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -30,13 +30,8 @@ import java.util.function.IntFunction;
 public final class TopKCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row(
-                  "TOPK.RESERVE",
-                  -3,
-                  "topk",
-                  SINCE,
-                  GROWS,
-                  "key k:integer [width:integer depth:integer decay:double]")
+          row("TOPK.RESERVE", -3, "topk", SINCE, GROWS)
+              .syntax("key k:integer [width:integer depth:integer decay:double]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N), N = k + buckets")
               .summary("Creates an empty top-k sketch.")
@@ -99,7 +94,7 @@ public final class TopKCommands {
     request
         .db()
         .setObject(
-            entry, TopKValue.create(k, width, depth, decay, allowance(request)), Partition.NEVER);
+            entry, TopKValue.create(k, width, depth, decay, quota(request)), Partition.NEVER);
     out.ok();
   }
 
@@ -107,14 +102,16 @@ public final class TopKCommands {
     requireArity(request, !hasIncrements || request.argc() % 2 == 0);
     Entry entry = request.writeKey(1);
     TopKValue sketch = sketch(request, entry);
-    request.reserve(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
-    Allowance allowance = allowance(request);
+    request
+        .memory()
+        .reserve(request.byteCount() + 48L * request.argc()); // all may be kept or expelled
+    Quota quota = quota(request);
     IntFunction<Optional<byte[]>> add =
         i -> {
           int times =
               hasIncrements ? (int) integer(request, i + 1, 0, INCREMENT_MAX, BAD_INCREMENT) : 1;
           return Optional.ofNullable(
-              sketch.add(request.bytes(i), request.offset(i), request.length(i), times, allowance));
+              sketch.add(request.bytes(i), request.offset(i), request.length(i), times, quota));
         };
     new ItemBatch<Optional<byte[]>>(request, 2, hasIncrements ? 2 : 1)
         .add(entry, add, expelled -> true)
@@ -124,24 +121,21 @@ public final class TopKCommands {
 
   private static void query(Request request, RespWriter out) {
     TopKValue sketch = sketch(request, request.readKey(1));
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     replyEach(
         request,
         out,
-        i ->
-            sketch.contains(request.bytes(i), request.offset(i), request.length(i), allowance)
-                ? 1
-                : 0,
+        i -> sketch.contains(request.bytes(i), request.offset(i), request.length(i), quota) ? 1 : 0,
         answer -> out.bool(answer == 1));
   }
 
   private static void count(Request request, RespWriter out) {
     TopKValue sketch = sketch(request, request.readKey(1));
-    Allowance allowance = allowance(request);
+    Quota quota = quota(request);
     replyEach(
         request,
         out,
-        i -> sketch.estimate(request.bytes(i), request.offset(i), request.length(i), allowance),
+        i -> sketch.estimate(request.bytes(i), request.offset(i), request.length(i), quota),
         out::integer);
   }
 

@@ -16,7 +16,7 @@ final class GroupCounters {
     this.memory = memory;
   }
 
-  /** Makes room for the given number of groups. */
+  /** Reserves space for the given number of groups. */
   long[] reserve(int groups) {
     if (groups > values.length) {
       int old = values.length;

@@ -280,7 +280,7 @@ public final class LongTable {
     slots[2 * slot + 1] = number;
   }
 
-  /** Makes room for more keys; switches to the array if the keys turn out to be dense. */
+  /** Reserves space for more keys; switches to the array if the keys turn out to be dense. */
   private void reserve(int more) {
     if (2L * (size + more) <= slots.length / 2) {
       return;

@@ -21,7 +21,7 @@ public final class Variance extends Accumulator {
     this.memory = memory;
   }
 
-  /** Makes room for a number of groups. */
+  /** Reserves space for a number of groups. */
   public void reserve(int known) {
     if ((long) WIDTH * known > moments.length) {
       long length = WIDTH * (known + known / 2L);

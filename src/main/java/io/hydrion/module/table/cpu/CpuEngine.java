@@ -52,8 +52,8 @@ public final class CpuEngine {
   /**
    * Optimises a plan and computes its rows. Each table is seen as it is when its scan begins.
    *
-   * @throws io.hydrion.module.table.data.TableException for a value that does not fit, a limit that is
-   *     exceeded, or a schema that has changed
+   * @throws io.hydrion.module.table.data.TableException for a value that does not fit, a limit that
+   *     is exceeded, or a schema that has changed
    */
   public static Result execute(Plan plan, Query query) {
     return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
@@ -105,8 +105,7 @@ public final class CpuEngine {
 
   /** Computes a plan's rows and passes them to the stages of the participating threads. */
   private void run(Plan plan, Stage.Factory to, MorselScheduler.Demand demand) {
-    DataChunk rows = shared.get(plan);
-    if (rows != null) {
+    if (shared.get(plan) instanceof DataChunk rows) {
       MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
       return;
     }

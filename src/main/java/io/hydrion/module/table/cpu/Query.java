@@ -12,8 +12,8 @@ public final class Query {
   private final int threads;
   private final MemoryTracker memory;
   private final Clock clock;
-  private final long timeoutNs;
-  private final long startNs;
+  private final long timeoutNanos;
+  private final long startNanos;
   private final long now;
   private volatile boolean cancelled;
   private volatile boolean hasStarted;
@@ -23,18 +23,19 @@ public final class Query {
    * @param executor runs all threads but the caller's; if it is busy, fewer take part
    * @param threads the number of concurrent threads, including the caller's
    */
-  public Query(Executor executor, int threads, long memoryBytes, long timeoutNs, Clock clock) {
-    this(executor, threads, new MemoryTracker(memoryBytes), timeoutNs, clock);
+  public Query(Executor executor, int threads, long memoryBytes, long timeoutNanos, Clock clock) {
+    this(executor, threads, new MemoryTracker(memoryBytes), timeoutNanos, clock);
   }
 
   /** As above, with memory that others may share. */
-  public Query(Executor executor, int threads, MemoryTracker memory, long timeoutNs, Clock clock) {
+  public Query(
+      Executor executor, int threads, MemoryTracker memory, long timeoutNanos, Clock clock) {
     this.executor = executor;
     this.threads = threads;
     this.memory = memory;
-    this.timeoutNs = timeoutNs;
+    this.timeoutNanos = timeoutNanos;
     this.clock = clock;
-    this.startNs = clock.nanos();
+    this.startNanos = clock.nanos();
     this.now = clock.micros();
   }
 
@@ -63,12 +64,12 @@ public final class Query {
   }
 
   public long elapsedMillis() {
-    return (clock.nanos() - startNs) / 1_000_000;
+    return (clock.nanos() - startNanos) / 1_000_000;
   }
 
   /** Whether {@link #check} throws. */
   public boolean mustStop() {
-    return cancelled || clock.nanos() - startNs > timeoutNs;
+    return cancelled || clock.nanos() - startNanos > timeoutNanos;
   }
 
   /** Throws if the query must stop. Called at least once per batch. */
@@ -76,11 +77,11 @@ public final class Query {
     if (cancelled) {
       throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
     }
-    if (clock.nanos() - startNs > timeoutNs) {
+    if (clock.nanos() - startNanos > timeoutNanos) {
       throw new TableException(
           TableException.Reason.TIMEOUT,
           "the query took longer than its %d ms",
-          timeoutNs / 1_000_000);
+          timeoutNanos / 1_000_000);
     }
   }
 

@@ -55,8 +55,7 @@ final class ScanSource implements PipelineSource {
         ColumnBuilder values = new ColumnBuilder(input.type(), MemoryTracker.unlimited());
         wanted.forEach(one -> values.appendValue(one.value()));
         Column column = scan.schema().columns().get(input.column());
-        TableSnapshot found = scan.table().find(column, values.view());
-        if (found != null) {
+        if (scan.table().find(column, values.view()) instanceof TableSnapshot found) {
           return found;
         }
       }

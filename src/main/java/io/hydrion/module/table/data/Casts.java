@@ -201,8 +201,8 @@ public final class Casts {
         yield whole;
       }
       case DECIMAL -> rescale(value, from, to);
-      case DATE -> Math.floorDiv(value, Times.DAY_US);
-      case TIMESTAMP -> value * Times.DAY_US;
+      case DATE -> Math.floorDiv(value, Times.DAY_MICROS);
+      case TIMESTAMP -> value * Times.DAY_MICROS;
       case F32, F64, TEXT, BYTES -> throw new IllegalArgumentException(to.toString());
     };
   }

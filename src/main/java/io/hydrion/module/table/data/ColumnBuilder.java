@@ -231,7 +231,7 @@ public final class ColumnBuilder {
     };
   }
 
-  /** Makes room for more rows. */
+  /** Reserves space for more rows. */
   private void reserve(int rows) {
     boolean strings = type.storage() == Type.Storage.BYTES;
     long needed = (long) size + rows + (strings ? 1 : 0);

@@ -71,7 +71,6 @@ public final class MemoryTracker {
     }
     long before = used.get();
     long most = limit.getAsLong();
-
     if (shared != null
         && before + bytes <= most
         && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
@@ -98,7 +97,7 @@ public final class MemoryTracker {
   }
 
   /**
-   * Fails unless the heap has room for an allocation. Limits do not suffice: they know nothing of
+   * Fails unless the heap has space for an allocation. Limits do not suffice: they know nothing of
    * garbage, or of an array that is copied in order to grow. Small ones are checked by their sum,
    * since a table may have a thousand columns.
    */
@@ -117,7 +116,7 @@ public final class MemoryTracker {
    *
    * @param bytes the most that it needs at a time
    * @param allocation must neither wait nor ask the heap itself
-   * @throws TableException if the heap has no room
+   * @throws TableException if the heap is full
    */
   public static <T> T allocate(long bytes, Supplier<T> allocation) {
     if (bytes < CHECKED_MIN) {
@@ -143,7 +142,7 @@ public final class MemoryTracker {
 
   private static TableException noMemory() {
     return new TableException(
-        TableException.Reason.MEMORY, "'work-memory' has no room for the rows");
+        TableException.Reason.MEMORY, "'work-memory' has too little left for the rows");
   }
 
   public void free(long bytes) {

@@ -8,7 +8,7 @@ import java.time.ZoneOffset;
 
 /** Dates as days and timestamps as microseconds since 1970, from year 1 to year 9999. */
 public final class Times {
-  public static final long DAY_US = 86_400_000_000L;
+  public static final long DAY_MICROS = 86_400_000_000L;
   public static final long FIRST_DAY = LocalDate.of(1, 1, 1).toEpochDay();
   public static final long LAST_DAY = LocalDate.of(9999, 12, 31).toEpochDay();
   private static final int[] FRACTION = {1_000_000, 100_000, 10_000, 1000, 100, 10, 1};
@@ -49,7 +49,7 @@ public final class Times {
     if (len < 10) {
       throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
     }
-    long us = day(a, off, len, Type.TIMESTAMP) * DAY_US;
+    long us = day(a, off, len, Type.TIMESTAMP) * DAY_MICROS;
     if (len == 10) {
       return us;
     }

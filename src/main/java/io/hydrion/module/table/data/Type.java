@@ -123,7 +123,7 @@ public record Type(Kind kind, int precision, int scale) {
       case I32 -> Integer.MIN_VALUE;
       case DECIMAL -> 1 - Decimals.power(precision);
       case DATE -> Times.FIRST_DAY;
-      case TIMESTAMP -> Times.FIRST_DAY * Times.DAY_US;
+      case TIMESTAMP -> Times.FIRST_DAY * Times.DAY_MICROS;
       case I64, F32, F64, TEXT, BYTES -> Long.MIN_VALUE;
     };
   }
@@ -135,7 +135,7 @@ public record Type(Kind kind, int precision, int scale) {
       case I32 -> Integer.MAX_VALUE;
       case DECIMAL -> Decimals.power(precision) - 1;
       case DATE -> Times.LAST_DAY;
-      case TIMESTAMP -> (Times.LAST_DAY + 1) * Times.DAY_US - 1;
+      case TIMESTAMP -> (Times.LAST_DAY + 1) * Times.DAY_MICROS - 1;
       case I64, F32, F64, TEXT, BYTES -> Long.MAX_VALUE;
     };
   }

@@ -35,7 +35,7 @@ public sealed interface Longs
   /**
    * Decodes values starting at a multiple of {@link Scratch#ROWS}.
    *
-   * @param to has room for a whole batch, however few values are wanted
+   * @param to has space for a whole batch, however few values are wanted
    */
   void read(int from, int n, long[] to);
 
@@ -64,8 +64,7 @@ public sealed interface Longs
       return runs(values, n, runs);
     }
     if (bits > 16) {
-      Longs indexed = indexed(values, n);
-      if (indexed != null) {
+      if (indexed(values, n) instanceof Longs indexed) {
         return indexed;
       }
     }

@@ -13,9 +13,9 @@ import java.util.List;
 
 /** The functions of dates and timestamps. */
 final class TimeCall extends Evaluator {
-  private static final long HOUR_US = 3_600_000_000L;
-  private static final long MINUTE_US = 60_000_000L;
-  private static final long SECOND_US = 1_000_000L;
+  private static final long HOUR_MICROS = 3_600_000_000L;
+  private static final long MINUTE_MICROS = 60_000_000L;
+  private static final long SECOND_MICROS = 1_000_000L;
 
   /** A shift by more months or days is always out of range. */
   private static final long SHIFT_MAX = 10_000_000;
@@ -38,8 +38,8 @@ final class TimeCall extends Evaluator {
     long[] to = batch.scratch().longs();
     for (int i = 0; i < batch.size(); i++) {
       long time = times.longs()[i];
-      long day = isDate ? time : Math.floorDiv(time, Times.DAY_US);
-      long rest = isDate ? 0 : Math.floorMod(time, Times.DAY_US);
+      long day = isDate ? time : Math.floorDiv(time, Times.DAY_MICROS);
+      long rest = isDate ? 0 : Math.floorMod(time, Times.DAY_MICROS);
       to[i] =
           nulls != null && nulls[i]
               ? 0
@@ -61,12 +61,12 @@ final class TimeCall extends Evaluator {
       case DAY_OF_YEAR -> LocalDate.ofEpochDay(day).getDayOfYear();
       case WEEK -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_OF_WEEK_BASED_YEAR);
       case ISO_YEAR -> LocalDate.ofEpochDay(day).get(IsoFields.WEEK_BASED_YEAR);
-      case MICROSECOND -> us % MINUTE_US;
+      case MICROSECOND -> us % MINUTE_MICROS;
       // 1970-01-01 was a Thursday.
       case DAY_OF_WEEK -> Math.floorMod(day + 3, 7) + 1;
-      case HOUR -> us / HOUR_US;
-      case MINUTE -> us / MINUTE_US % 60;
-      default -> us / SECOND_US % 60;
+      case HOUR -> us / HOUR_MICROS;
+      case MINUTE -> us / MINUTE_MICROS % 60;
+      default -> us / SECOND_MICROS % 60;
     };
   }
 
@@ -85,7 +85,7 @@ final class TimeCall extends Evaluator {
   private long shift(long day, long us, long by, boolean isDate) {
     if (function == Function.ADD_MICROSECONDS) {
       // A sum that overflows is out of range too.
-      long to = day * Times.DAY_US + us + by;
+      long to = day * Times.DAY_MICROS + us + by;
       if (Type.TIMESTAMP.holds(to)) {
         return to;
       }
@@ -95,7 +95,7 @@ final class TimeCall extends Evaluator {
               ? day + by
               : LocalDate.ofEpochDay(day).plusMonths(by).toEpochDay();
       if (to >= Times.FIRST_DAY && to <= Times.LAST_DAY) {
-        return isDate ? to : to * Times.DAY_US + us;
+        return isDate ? to : to * Times.DAY_MICROS + us;
       }
     }
     throw TableException.value(

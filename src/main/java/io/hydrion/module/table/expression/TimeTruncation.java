@@ -74,8 +74,8 @@ final class TimeTruncation extends Evaluator {
   }
 
   private static long firstDay(long us, TemporalField field) {
-    LocalDate day = LocalDate.ofEpochDay(Math.floorDiv(us, Times.DAY_US));
-    return day.with(field, 1).toEpochDay() * Times.DAY_US;
+    LocalDate day = LocalDate.ofEpochDay(Math.floorDiv(us, Times.DAY_MICROS));
+    return day.with(field, 1).toEpochDay() * Times.DAY_MICROS;
   }
 
   private static long floor(long us, TimeUnit unit) {

@@ -113,7 +113,7 @@ public enum Codec {
 
   abstract void decode(byte[] from, Output to, Packer packer) throws IOException;
 
-  /** Collects data up to a limit, whatever size a header announces, if the heap has room. */
+  /** Collects data up to a limit, whatever size a header announces, if the heap has space. */
   static final class Output extends OutputStream {
     private final long max;
     private final MemoryTracker memory;
@@ -153,7 +153,7 @@ public enum Codec {
       byte[] array = Heap.tryBytes(to);
       if (array == null) {
         throw new TableException(
-            TableException.Reason.MEMORY, "'work-memory' has no room for the data");
+            TableException.Reason.MEMORY, "'work-memory' has too little left for the data");
       }
       System.arraycopy(bytes, 0, array, 0, length);
       return array;

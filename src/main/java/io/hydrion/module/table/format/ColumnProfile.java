@@ -97,7 +97,7 @@ final class ColumnProfile {
       long micros = pattern.parse(value);
       if (micros != DatePattern.INVALID) {
         left.add(pattern);
-        hasTime = hasTime || micros % Times.DAY_US != 0 || value.text().contains(":");
+        hasTime = hasTime || micros % Times.DAY_MICROS != 0 || value.text().contains(":");
       }
     }
     isDate = !left.isEmpty();

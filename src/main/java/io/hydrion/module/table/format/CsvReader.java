@@ -384,8 +384,8 @@ final class CsvReader implements TableFile {
       boolean isDate = to.type().equals(Type.DATE);
       boolean isTime = isDate || to.type().equals(Type.TIMESTAMP);
       long micros = isTime ? parseTime(value) : DatePattern.INVALID;
-      if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_US == 0)) {
-        to.append(isDate ? micros / Times.DAY_US : micros);
+      if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
+        to.append(isDate ? micros / Times.DAY_MICROS : micros);
       } else if (isTime) {
         throw TableException.value(
             "'%s' is not a valid %s like %s", value.shown(), to.type(), String.valueOf(pattern));

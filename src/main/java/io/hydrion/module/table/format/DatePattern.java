@@ -198,7 +198,7 @@ final class DatePattern {
         return INVALID;
       }
       long micros =
-          LocalDate.of(year, month, day).toEpochDay() * Times.DAY_US
+          LocalDate.of(year, month, day).toEpochDay() * Times.DAY_MICROS
               + (60L * hour + minute - offsetMinutes) * 60_000_000
               + microsOfMinute;
       return Type.TIMESTAMP.holds(micros) ? micros : INVALID;

@@ -101,8 +101,8 @@ public final class FieldRows {
     boolean isDate = type.equals(Type.DATE);
     long micros =
         isDate || type.equals(Type.TIMESTAMP) ? DatePattern.ISO.parse(value) : DatePattern.INVALID;
-    if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_US == 0)) {
-      target.append(isDate ? micros / Times.DAY_US : micros);
+    if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
+      target.append(isDate ? micros / Times.DAY_MICROS : micros);
     } else {
       ValueText.append(target, value.bytes(), value.start(), value.length());
     }

@@ -154,7 +154,7 @@ final class ParquetColumn {
   private static long int96(ByteBuffer bytes) {
     long nanos = bytes.order(ByteOrder.LITTLE_ENDIAN).getLong();
     long day = bytes.getInt() - JULIAN_DAY_OF_1970;
-    long micros = day * Times.DAY_US + Math.floorDiv(nanos, 1000);
+    long micros = day * Times.DAY_MICROS + Math.floorDiv(nanos, 1000);
     requireRange(Type.DATE.holds(day) && Type.TIMESTAMP.holds(micros), Type.TIMESTAMP);
     return micros;
   }

@@ -192,7 +192,6 @@ public final class TableLog {
 
   /** Builds a part that inserts rows, one row group at a time, and keeps only the encoded form. */
   public static final class Insertion {
-
     private final Query query;
     private final List<byte[]> groups = new ArrayList<>();
     private final PartBuffer bytes = new PartBuffer();

@@ -116,9 +116,9 @@ final class DeviceMemory {
     for (int from = 0; from < missing.size(); ) {
       check.run();
       int end = from + 1;
-      long bytes = room(missing.get(from));
-      while (end < missing.size() && bytes + room(missing.get(end)) <= Device.BATCH_BYTES) {
-        bytes += room(missing.get(end++));
+      long bytes = paddedBytes(missing.get(from));
+      while (end < missing.size() && bytes + paddedBytes(missing.get(end)) <= Device.BATCH_BYTES) {
+        bytes += paddedBytes(missing.get(end++));
       }
       List<Object> together = missing.subList(from, end);
       Batch batch = new Batch(device.allocate(bytes), bytes);
@@ -128,7 +128,7 @@ final class DeviceMemory {
       for (Object array : together) {
         addresses.put(array, address);
         cache(array, batch, address, isPinned);
-        address += room(array);
+        address += paddedBytes(array);
       }
       from = end;
     }
@@ -136,13 +136,13 @@ final class DeviceMemory {
   }
 
   private void cache(Object array, Batch batch, long address, boolean isWanted) {
-    long bytes = room(array);
+    long bytes = paddedBytes(array);
     boolean isPinned = isWanted && pinnedBytes + bytes <= columnBytesMax / 2;
     pinnedBytes += isPinned ? bytes : 0;
     columns.put(array, new Buffer(batch, address, bytes, isPinned));
   }
 
-  private static long room(Object array) {
+  private static long paddedBytes(Object array) {
     return Device.aligned(bytes(array));
   }
 

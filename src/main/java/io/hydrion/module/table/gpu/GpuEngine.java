@@ -116,12 +116,14 @@ public final class GpuEngine implements AutoCloseable {
     return new Packer() {
       @Override
       public Longs pack(long[] values, boolean isDelta, long start) {
-        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).pack(values));
+        return require(
+            query, (gpu, tracker) -> new Packing(gpu, tracker, isDelta, start).pack(values));
       }
 
       @Override
       public long[] unpack(Longs packed, boolean isDelta, long start) {
-        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).unpack(packed));
+        return require(
+            query, (gpu, tracker) -> new Packing(gpu, tracker, isDelta, start).unpack(packed));
       }
     };
   }
@@ -284,7 +286,7 @@ public final class GpuEngine implements AutoCloseable {
         if (e.reason() != TableException.Reason.MEMORY || choice == Choice.GPU) {
           throw e;
         }
-        why = new UnsupportedException(Cause.MEMORY, "the heap has no room for the device's rows");
+        why = new UnsupportedException(Cause.MEMORY, "the heap is too full for the device's rows");
       }
       query.memory().free(query.memory().used() - heapBytes);
       refusal = refusal == null ? why : refusal;

@@ -20,7 +20,6 @@ record Packing(Device device, DeviceMemory memory, boolean isDelta, long start) 
     pack.putLong(boundsAddress);
     device.launch("findBounds", device.blocks(size), 0, pack.duplicate().rewind());
     device.download(boundsAddress, bounds);
-
     int bits = Packed.bits(bounds[0], bounds[1]);
     long[] words = new long[Packed.words(size, bits)];
     long to = memory.filled(8L * words.length, 0);

@@ -115,8 +115,7 @@ final class Pass {
         to[at + 3] = address(addresses, layout.data());
         to[at + 4] = address(addresses, layout.more());
         to[at + 5] = address(addresses, layout.nulls());
-        Lookup lookup = column.lookup();
-        if (lookup != null) {
+        if (column.lookup() instanceof Lookup lookup) {
           to[at + 6] = addresses(lookup)[Math.min(i, lookup.tables().size() - 1)];
           to[at + 7] = lookup.low();
           to[at + 8] = lookup.ofNull();
@@ -206,7 +205,7 @@ final class Pass {
    *
    * @param cells the operation for each cell of a group
    * @param slots how many keys there can be; they are hashed when {@code isHashed}
-   * @return null when there is no room for all groups
+   * @return null when there is no memory for all groups
    */
   @Nullable Groups group(List<Operation> cells, long slots, boolean isHashed)
       throws DeviceException {
@@ -258,20 +257,20 @@ final class Pass {
   /**
    * Runs a program with an EMIT.
    *
-   * @param room for how many rows; with 0 they are only counted
+   * @param capacity for how many rows; with 0 they are only counted
    * @param width the cells of a row, for STORE
    */
-  Emitted emit(long room, int width) throws DeviceException {
-    long keys = memory.allocate(8 * room);
-    long rows = memory.allocate(4 * room + 4);
-    long cells = memory.filled(8 * room * width, 0);
+  Emitted emit(long capacity, int width) throws DeviceException {
+    long keys = memory.allocate(8 * capacity);
+    long rows = memory.allocate(4 * capacity + 4);
+    long cells = memory.filled(8 * capacity * width, 0);
     long emitted = memory.filled(8, 0);
     ByteBuffer query = begin();
     query.putLong(cells).putLong(width).putLong(0).putLong(0).putLong(0);
-    query.putLong(keys).putLong(rows).putLong(emitted).putLong(room);
+    query.putLong(keys).putLong(rows).putLong(emitted).putLong(capacity);
     boolean isWhole = run(query, List.of(), false, 0);
     long size = read(emitted);
-    if (!isWhole || size < 0 || size > (room == 0 ? rowsMax() : room)) {
+    if (!isWhole || size < 0 || size > (capacity == 0 ? rowsMax() : capacity)) {
       throw new DeviceException(DeviceException.Kind.FAILURE, "a kernel has miscounted its rows");
     }
     return new Emitted(keys, rows, cells, size);

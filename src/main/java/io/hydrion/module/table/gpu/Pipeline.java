@@ -197,8 +197,7 @@ final class Pipeline implements Program.Sources {
     List<Expression> both = new ArrayList<>(left);
     for (int i = 0; i < right.fields().size() && hasRight; i++) {
       Type type = right.fields().get(i).type();
-      Layout layout = Layout.of(Segment.encode(rows.get(i)));
-      if (layout != null) {
+      if (Layout.of(Segment.encode(rows.get(i))) instanceof Layout layout) {
         known.put(
             sources, ColumnSource.of(type, number, List.of(layout), join.kind() == JoinKind.LEFT));
       }

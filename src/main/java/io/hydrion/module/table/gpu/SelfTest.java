@@ -113,7 +113,7 @@ public final class SelfTest {
    * Returns if the device passes.
    *
    * @param passed takes the name of each check that it passes
-   * @throws TableException if the heap has no room
+   * @throws TableException if the heap is full
    */
   static void run(Device device, MemoryTracker heap, Consumer<String> passed)
       throws DeviceException {

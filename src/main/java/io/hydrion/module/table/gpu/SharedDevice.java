@@ -17,8 +17,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The device that queries take turns on. It is opened on first use, used only once it has passed
- * the {@link SelfTest}, and given up on its first failure. Thread-safe.
+ * The device that queries queue for. It is opened on first use, used only once it has passed the
+ * {@link SelfTest}, and given up on its first failure. Thread-safe.
  */
 final class SharedDevice implements AutoCloseable {
   /** Something that is done with the device. */
@@ -27,7 +27,7 @@ final class SharedDevice implements AutoCloseable {
   }
 
   private static final Logger LOG = LogManager.getLogger(SharedDevice.class);
-  private static final long WAIT_MS = 10;
+  private static final long WAIT_MILLIS = 10;
 
   /** How long a self-test that lacked memory is put off. */
   private static final long RETRY_MILLIS = 60_000;
@@ -168,7 +168,7 @@ final class SharedDevice implements AutoCloseable {
 
   private void acquire(Query query, boolean waits) throws UnsupportedException {
     try {
-      while (!lock.tryLock(waits ? WAIT_MS : 0, TimeUnit.MILLISECONDS)) {
+      while (!lock.tryLock(waits ? WAIT_MILLIS : 0, TimeUnit.MILLISECONDS)) {
         if (!waits) {
           throw new UnsupportedException(Cause.BUSY, "the device is busy");
         }

@@ -87,7 +87,7 @@ final class CacheTables {
             ? Definition.of(TableAccess.table(request, entry).version())
             : null;
     Load load = new Load(request, old);
-    request.reserveToWait();
+    request.memory().reserveToWait();
     new WaitingTask<>(
             tables,
             load.query,

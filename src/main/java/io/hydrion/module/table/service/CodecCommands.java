@@ -64,7 +64,7 @@ public final class CodecCommands {
     if (isOnGpu && !codec.packs()) {
       throw TableException.invalid("DEVICE GPU: %s runs only on the CPU", codec);
     }
-    request.reserve(2L * request.byteCount());
+    request.memory().reserve(2L * request.byteCount());
     byte[] data = request.copy(2);
     long max = request.settings().get(PROTO_MAX_BULK_LEN);
     Query query = tables.query(TableChanges.MILLIS_MAX);

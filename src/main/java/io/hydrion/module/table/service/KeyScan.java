@@ -115,7 +115,7 @@ final class KeyScan {
     } catch (CommandError e) {
       throw TableException.refused(String.valueOf(e.getMessage()));
     } catch (NoMemoryException e) {
-      throw new TableException(TableException.Reason.MEMORY, "no room for a value from disk");
+      throw new TableException(TableException.Reason.MEMORY, "no memory for a value from disk");
     }
   }
 
@@ -154,7 +154,7 @@ final class KeyScan {
         add("ttl", Long.toString(Math.round((key.expireAt() - now()) / 1000.0)), row);
       }
       EvictionPolicy policy = keyspace.stores().policy(database);
-      long idle = policy.idleSeconds(partition.accessOf(key), now());
+      long idle = policy.idleSeconds(partition.scanner().accessOf(key), now());
       if (idle >= 0) {
         add("idle", Long.toString(idle), row);
       }

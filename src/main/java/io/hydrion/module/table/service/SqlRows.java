@@ -166,7 +166,6 @@ final class SqlRows {
     Schema schema = new Schema(table.schema().version(), table.schema().nextId(), columns);
     List<Plan.Scan> scans = new ArrayList<>(tables);
     scans.add(new Plan.Scan(NUMBERED, table, schema, Expressions.TRUE));
-
     List<Fragment> fragments = new ArrayList<>();
     for (Operand value : update.values()) {
       if (value instanceof Fragment fragment) {

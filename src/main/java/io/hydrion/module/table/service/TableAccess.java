@@ -75,7 +75,7 @@ public final class TableAccess {
   /** Lets the client wait for a task on a thread for queries. */
   static <T> void await(
       TableService tables, Request request, Query query, Callable<T> task, Finish<T> finish) {
-    request.reserveToWait();
+    request.memory().reserveToWait();
     // Only queries have movable keys. One with INTO may run as long as any other.
     boolean isChange =
         request.hasFlag(CommandFlags.WRITE) && !request.hasFlag(CommandFlags.MOVABLEKEYS);

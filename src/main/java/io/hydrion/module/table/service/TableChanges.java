@@ -240,11 +240,10 @@ final class TableChanges {
     if (!exists && arguments.mustExist()) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    request.reserve(request.byteCount());
+    request.memory().reserve(request.byteCount());
     Definition definition = table == null ? null : Definition.of(table.version());
-    ByteSource data = ByteSource.of(request.retain(arguments.data()));
+    ByteSource data = ByteSource.of(request.suspension().retain(arguments.data()));
     Query query = tables.query(MILLIS_MAX);
-
     TableAccess.await(
         tables,
         request,
@@ -387,7 +386,7 @@ final class TableChanges {
   }
 
   /**
-   * What a deletion leaves of a table, if most rows are then deleted and there is room. Compacting
+   * What a deletion leaves of a table, if most rows are then deleted and there is space. Compacting
    * afterwards could fail a command that has already had its effect.
    */
   private Optional<Built> remainder(TableValue table, TableUpdates.Change change, Query query) {
@@ -410,7 +409,7 @@ final class TableChanges {
                 query::check));
   }
 
-  /** Stores a rewritten table; false if too much has happened to the old one, or room is short. */
+  /** Stores a rewritten table; false if too much has happened to the old one, or space is short. */
   private static boolean replace(Request request, TableValue old, Built built, Query query) {
     TableValue now = find(request);
     long firstRow = old.version().nextRow();
@@ -436,7 +435,8 @@ final class TableChanges {
   }
 
   /**
-   * Compacts a table of which there is no room for a copy: group by group, as far as there is room.
+   * Compacts a table of which there is no memory for a copy: group by group, as far as there is
+   * space.
    */
   private void relocateSparseGroup(
       Request request, TableValue table, Query query, CommandHandler then) {
@@ -510,7 +510,6 @@ final class TableChanges {
       return;
     }
     Query query = tables.query(MILLIS_MAX);
-
     TableAccess.await(
         tables,
         request,

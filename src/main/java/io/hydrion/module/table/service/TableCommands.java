@@ -87,12 +87,8 @@ public final class TableCommands {
   /** The rows of the family. */
   public List<CommandDefinition> table() {
     return List.of(
-        row(
-                "TABLE.ALTER",
-                -4,
-                "table",
-                SINCE,
-                WRITE | DENYOOM | ALONE,
+        row("TABLE.ALTER", -4, "table", SINCE, WRITE | DENYOOM | ALONE)
+            .syntax(
                 "key <<ADD column type [NULL] [DEFAULT value]> | DROP column | <RENAME column name>"
                     + " | <RETYPE column type>>")
             .keys(1, 1, 1, "RW ACCESS UPDATE")
@@ -101,24 +97,15 @@ public final class TableCommands {
             .event("table.alter")
             .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | ALONE) // DROP
             .run(refusing(changes::alter)),
-        row(
-                "TABLE.APPLY",
-                4,
-                "table",
-                SINCE,
-                WRITE | DENYOOM,
-                "key <NEW | REPLACE | APPEND> change")
+        row("TABLE.APPLY", 4, "table", SINCE, WRITE | DENYOOM)
+            .syntax("key <NEW | REPLACE | APPEND> change")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = changed rows")
             .summary("An internal command that repeats a logged change of a table.")
             .event("table.apply")
             .run(refusing(TableChanges::apply)),
-        row(
-                "TABLE.CREATE",
-                -6,
-                "table",
-                SINCE,
-                WRITE | DENYOOM,
+        row("TABLE.CREATE", -6, "table", SINCE, WRITE | DENYOOM)
+            .syntax(
                 "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]")
             .keys(1, 1, 1, "OW INSERT")
             .complexity("O(N), N = columns")
@@ -149,13 +136,8 @@ public final class TableCommands {
             .complexity("O(N), N = columns")
             .summary("Returns the size and the columns of a table.")
             .run(refusing(TableCommands::info)),
-        row(
-                "TABLE.INSERT",
-                -5,
-                "table",
-                SINCE,
-                WRITE | DENYOOM,
-                "key [NULL text] ROWS count value [value ...]")
+        row("TABLE.INSERT", -5, "table", SINCE, WRITE | DENYOOM)
+            .syntax("key [NULL text] ROWS count value [value ...]")
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = values")
             .summary("Adds rows to a table, all or none.")
@@ -165,12 +147,8 @@ public final class TableCommands {
             .complexity("O(1)")
             .summary("Cancels a query.")
             .run(tables.running::kill),
-        row(
-                "TABLE.LOAD",
-                -3,
-                "table",
-                SINCE,
-                WRITE | DENYOOM | ALONE,
+        row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | ALONE)
+            .syntax(
                 "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
                     + " pattern>> [APPEND | REPLACE]"
                     + LOAD_OPTIONS)
@@ -191,7 +169,7 @@ public final class TableCommands {
             .summary("Keeps a table on the GPU, or leaves it to the server where it lies.")
             .event("table.pin")
             .run(refusing(TableChanges::pin)),
-        row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT, "")
+        row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT)
             .complexity("O(N), N = queries")
             .summary("Lists the queries that run or wait for a thread.")
             .run(tables.running::list),
@@ -206,13 +184,8 @@ public final class TableCommands {
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.QUERY.")
             .run(refusing((request, out) -> select(request, out, TableStages::parse))),
-        row(
-                "TABLE.SCAN",
-                -4,
-                "table",
-                SINCE,
-                READONLY | ALONE,
-                "cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
+        row("TABLE.SCAN", -4, "table", SINCE, READONLY | ALONE)
+            .syntax("cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),
@@ -229,13 +202,8 @@ public final class TableCommands {
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Read-only variant of TABLE.SQL.")
             .run(refusing((request, out) -> select(request, out, TableStages::parseSql))),
-        row(
-                "TABLE.UPDATE",
-                -6,
-                "table",
-                SINCE,
-                WRITE | DENYOOM | ALONE,
-                "key SET count column expression [column expression ...] [WHERE condition]")
+        row("TABLE.UPDATE", -6, "table", SINCE, WRITE | DENYOOM | ALONE)
+            .syntax("key SET count column expression [column expression ...] [WHERE condition]")
             .keys(1, 1, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = rows; with an index, N = rows that have the value")
             .summary("Changes the rows of a table for which a condition is true.")
@@ -245,13 +213,8 @@ public final class TableCommands {
 
   /** A command that reads tables, and writes only with INTO. */
   private static CommandDefinition.Builder querying(String name, int arity, String syntax) {
-    return row(
-            name,
-            arity,
-            "table",
-            SINCE,
-            WRITE | DENYOOM | ALONE,
-            KEYS + " [INTO destination]" + syntax + OPTIONS)
+    return row(name, arity, "table", SINCE, WRITE | DENYOOM | ALONE)
+        .syntax(KEYS + " [INTO destination]" + syntax + OPTIONS)
         .keys(KeySpec.keyNum(1, "RO ACCESS"))
         .keys(KeySpec.unknown("OW UPDATE"))
         .note("INTO: it stands behind the keys. A statement of SQL may change the first key")
@@ -273,7 +236,7 @@ public final class TableCommands {
 
   private CommandDefinition cursor() {
     CommandDefinition container =
-        row("TABLE.CURSOR", -2, "table", SINCE, 0, "")
+        row("TABLE.CURSOR", -2, "table", SINCE, 0)
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
             .summary("Reads results of queries bit by bit.")
             .container();

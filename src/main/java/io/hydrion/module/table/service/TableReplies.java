@@ -67,7 +67,7 @@ final class TableReplies {
         }
       }
     } catch (ReplyTooLargeException e) {
-      throw new TableException(TableException.Reason.MEMORY, "no room for the reply");
+      throw new TableException(TableException.Reason.MEMORY, "no memory for the reply");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

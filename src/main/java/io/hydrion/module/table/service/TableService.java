@@ -43,7 +43,6 @@ public final class TableService implements AutoCloseable {
     memory = new MemoryTracker(budget.work().reservation(Part.QUERIES));
     this.clock = clock;
     gpu = new GpuEngine(clock);
-
     pool =
         new ThreadPoolExecutor(
             threads,

@@ -38,19 +38,22 @@ final class WaitingTask<T> {
   void begin(Request request) {
     CompletableFuture<T> done = new CompletableFuture<>();
     RunningQueries.Entry entry = tables.running.describe(request, query);
-    request.awaitToWrite(
-        () -> {
-          tables.running.add(entry);
-          try {
-            done.complete(tables.run(query, task, () -> isChange || !entry.session().isClosing()));
-          } catch (TableException e) {
-            done.completeExceptionally(e);
-          } finally {
-            tables.running.remove(entry);
-          }
-        },
-        TableAccess.refusing((again, out) -> finish(again, out, done)),
-        () -> {});
+    request
+        .suspension()
+        .awaitToWrite(
+            () -> {
+              tables.running.add(entry);
+              try {
+                done.complete(
+                    tables.run(query, task, () -> isChange || !entry.session().isClosing()));
+              } catch (TableException e) {
+                done.completeExceptionally(e);
+              } finally {
+                tables.running.remove(entry);
+              }
+            },
+            TableAccess.refusing((again, out) -> finish(again, out, done)),
+            () -> {});
   }
 
   private void finish(Request request, RespWriter out, CompletableFuture<T> done) {

@@ -152,8 +152,8 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
       return new Interval(whole(n, months, "month"), null, null);
     }
     long micros = TimeFunctions.microseconds(unit);
-    return micros >= Times.DAY_US && n.stripTrailingZeros().scale() <= 0
-        ? new Interval(null, whole(n, micros / Times.DAY_US, "day"), null)
+    return micros >= Times.DAY_MICROS && n.stripTrailingZeros().scale() <= 0
+        ? new Interval(null, whole(n, micros / Times.DAY_MICROS, "day"), null)
         : new Interval(null, null, whole(n, micros, "microsecond"));
   }
 
@@ -217,8 +217,8 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
   SqlNode length() {
     SqlNode ofDays =
         days instanceof SqlNumericLiteral n
-            ? whole(n.getValueAs(BigDecimal.class), Times.DAY_US, "microsecond")
-            : times(number(Times.DAY_US)).days;
+            ? whole(n.getValueAs(BigDecimal.class), Times.DAY_MICROS, "microsecond")
+            : times(number(Times.DAY_MICROS)).days;
     SqlNode all = sum(ofDays, micros);
     if (months != null || all == null) {
       throw TableException.invalid("months have no fixed length: add the interval to a time");
@@ -241,7 +241,7 @@ record Interval(@Nullable SqlNode months, @Nullable SqlNode days, @Nullable SqlN
           new SqlIntervalQualifier(TimeUnit.MONTH, DIGITS, null, -1, position),
           position);
     }
-    String text = n / Times.DAY_US + " " + TIME.format(Times.dateTime(n % Times.DAY_US));
+    String text = n / Times.DAY_MICROS + " " + TIME.format(Times.dateTime(n % Times.DAY_MICROS));
     return SqlLiteral.createInterval(
         1,
         text,

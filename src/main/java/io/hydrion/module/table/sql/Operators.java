@@ -340,8 +340,7 @@ final class Operators implements SqlOperatorTable {
       }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
       SupportedSyntax.checkCast(call);
-      SqlTypeNameSpec name = standardName(type.getTypeNameSpec());
-      if (name != null) {
+      if (standardName(type.getTypeNameSpec()) instanceof SqlTypeNameSpec name) {
         call.setOperand(1, new SqlDataTypeSpec(name, type.getParserPosition()));
       }
     }

@@ -418,7 +418,6 @@ final class Planner {
     SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
     valid.accept(new Groupings()); // now that each key has one spelling
-
     HepPlanner planner = planner(SUBQUERIES);
     RelOptCluster cluster = RelOptCluster.create(planner, Literals.builder(types));
     cluster.setMetadataQuerySupplier(Metadata::new);

@@ -513,7 +513,6 @@ final class Relations {
         rows.column(i).appendValue(value.value());
       }
     }
-
     Plan scan = new Plan.Scan("values", Table.empty(rows.schema()).with(rows));
     return new Plan.Project(scan, scan.columns(), names);
   }

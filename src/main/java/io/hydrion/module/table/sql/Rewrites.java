@@ -58,8 +58,7 @@ final class Rewrites {
   /** Null if a node stays as it is. */
   private static @Nullable SqlNode rewrite(SqlNode node, SqlNode parent) {
     SqlParserPos position = node.getParserPosition();
-    Interval interval = Interval.of(node);
-    if (interval != null) {
+    if (Interval.of(node) instanceof Interval interval) {
       if (parent.getKind() != SqlKind.PRECEDING && parent.getKind() != SqlKind.FOLLOWING) {
         throw TimeFunctions.misplacedInterval();
       }
@@ -141,8 +140,7 @@ final class Rewrites {
   }
 
   private static @Nullable SqlNode shift(SqlBasicCall sum) {
-    Interval right = Interval.signed(sum);
-    if (right != null) {
+    if (Interval.signed(sum) instanceof Interval right) {
       return right.addTo(sum.operand(0), sum.getParserPosition());
     }
     Interval left = sum.getKind() == SqlKind.PLUS ? Interval.of(sum.operand(0)) : null;
@@ -160,8 +158,7 @@ final class Rewrites {
   }
 
   private static SqlNode length(SqlNode node) {
-    Interval interval = Interval.of(node);
-    if (interval != null) {
+    if (Interval.of(node) instanceof Interval interval) {
       return interval.length();
     }
     if (!isDifference(node)) {

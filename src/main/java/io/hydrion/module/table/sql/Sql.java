@@ -112,8 +112,7 @@ public final class Sql {
   }
 
   private static Statement statement(Key key, Map<String, Scan> tables, Runnable check) {
-    Statement known = STATEMENTS.getIfPresent(key);
-    if (known != null) {
+    if (STATEMENTS.getIfPresent(key) instanceof Statement known) {
       return known;
     }
     DeferredJars.load();

@@ -57,8 +57,8 @@ final class TimeFunctions {
 
   static long microseconds(String unit) {
     return switch (unit) {
-      case "WEEK" -> 7 * Times.DAY_US;
-      case "DAY" -> Times.DAY_US;
+      case "WEEK" -> 7 * Times.DAY_MICROS;
+      case "DAY" -> Times.DAY_MICROS;
       case "HOUR" -> 3_600_000_000L;
       case "MINUTE" -> 60_000_000;
       case "SECOND" -> 1_000_000;
@@ -108,9 +108,9 @@ final class TimeFunctions {
           Function.ADD_MONTHS, time, with(Function.MULTIPLY, count, months(unit)));
     }
     long length = microseconds(unit);
-    return length >= Times.DAY_US
+    return length >= Times.DAY_MICROS
         ? Expressions.call(
-            Function.ADD_DAYS, time, with(Function.MULTIPLY, count, length / Times.DAY_US))
+            Function.ADD_DAYS, time, with(Function.MULTIPLY, count, length / Times.DAY_MICROS))
         : Expressions.call(Function.ADD_MICROSECONDS, time, with(Function.MULTIPLY, count, length));
   }
 

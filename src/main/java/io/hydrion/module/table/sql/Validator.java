@@ -185,8 +185,7 @@ final class Validator extends SqlValidatorImpl {
 
   @Override
   protected void validateOrderList(SqlSelect select) {
-    SqlNodeList keys = select.getOrderList();
-    if (keys != null) {
+    if (select.getOrderList() instanceof SqlNodeList keys) {
       select.setOrderBy(
           new SqlNodeList(
               keys.stream().map(names(select)::sortKey).toList(), keys.getParserPosition()));

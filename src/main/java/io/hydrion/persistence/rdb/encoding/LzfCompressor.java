@@ -49,7 +49,7 @@ final class LzfCompressor {
     base += len;
     int end = off + len;
     int i = off;
-    int o = 1; // leaves room for a run's control byte before the run
+    int o = 1; // leaves space for a run's control byte before the run
     int literals = 0;
     while (i < end) {
       int n = 0;
@@ -101,12 +101,12 @@ final class LzfCompressor {
       return false;
     }
     if (out.length < len) {
-      byte[] room = BufferPool.tryTake(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
-      if (room == null) {
+      byte[] larger = BufferPool.tryTake(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
+      if (larger == null) {
         return false;
       }
       BufferPool.release(out);
-      out = room;
+      out = larger;
     }
     return true;
   }

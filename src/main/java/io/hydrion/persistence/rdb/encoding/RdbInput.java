@@ -195,7 +195,7 @@ public final class RdbInput {
     }
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
     if (larger == null) {
-      throw new NoMemoryException("no room on the heap for a string of over " + a.length);
+      throw new NoMemoryException("the heap is too full for a string of over " + a.length);
     }
     byte[] source = a;
     a = larger;
@@ -416,14 +416,14 @@ public final class RdbInput {
     for (int kept = 0; left > 0; ) {
       int piece = (int) Math.min(left, PIECE / Lzf.RATIO_MAX);
       int from = skip(piece);
-      ByteBuffer room = ByteBuffer.wrap(out, kept, (int) Math.min(missing, out.length - kept));
-      int rest = Lzf.expand(a, from, piece, room, piece == left);
+      ByteBuffer target = ByteBuffer.wrap(out, kept, (int) Math.min(missing, out.length - kept));
+      int rest = Lzf.expand(a, from, piece, target, piece == left);
       at -= rest;
       left -= piece - rest;
-      to.write(out, kept, room.position() - kept);
-      missing -= room.position() - kept;
-      kept = Math.min(room.position(), Lzf.DISTANCE_MAX);
-      System.arraycopy(out, room.position() - kept, out, 0, kept);
+      to.write(out, kept, target.position() - kept);
+      missing -= target.position() - kept;
+      kept = Math.min(target.position(), Lzf.DISTANCE_MAX);
+      System.arraycopy(out, target.position() - kept, out, 0, kept);
     }
   }
 
@@ -454,13 +454,12 @@ public final class RdbInput {
     if (expanded < 0 || expanded > n * Lzf.RATIO_MAX || expanded > Integer.MAX_VALUE - 64) {
       throw new RdbFormatException("invalid LZF compressed string");
     }
-    ByteBuffer to = placeFor(n, expanded, place);
-    if (to != null) {
+    if (placeFor(n, expanded, place) instanceof ByteBuffer to) {
       expandInPieces(n, to);
       return false;
     }
     checkLength(expanded);
-    byte[] out = s.room((int) expanded);
+    byte[] out = s.prepare((int) expanded);
     if (out == null) {
       out = Heap.tryBytes((int) expanded);
     }

@@ -84,7 +84,7 @@ public final class RdbOutput {
     }
   }
 
-  /** Makes room for this many bytes, and returns where they begin. */
+  /** Reserves space for this many bytes, and returns where they begin. */
   private int extend(int n) {
     int from = length;
     if (n > a.length - from) {
@@ -157,8 +157,8 @@ public final class RdbOutput {
   public void bytes(ByteBuffer from, int off, int len) {
     int done = 0;
     if (drain != null) {
-      for (int room; (room = a.length - length) < len - done; done += room) {
-        from.get(off + done, a, length, room);
+      for (int space; (space = a.length - length) < len - done; done += space) {
+        from.get(off + done, a, length, space);
         length = a.length;
         drain();
       }

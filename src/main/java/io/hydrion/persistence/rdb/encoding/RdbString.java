@@ -47,7 +47,7 @@ public final class RdbString {
   }
 
   /** A reused array of at least this length for a short string; null for a long one. */
-  byte @Nullable [] room(int n) {
+  byte @Nullable [] prepare(int n) {
     if (n > KEPT_MAX) {
       return null;
     }

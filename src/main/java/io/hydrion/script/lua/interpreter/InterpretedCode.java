@@ -125,8 +125,7 @@ public final class InterpretedCode extends Code {
     if (function.isVararg) {
       @Nullable Object[] extra = extra(args, parameters);
       slots[b.slots - 1] = extra;
-      Variable arg = function.arg;
-      if (arg != null) {
+      if (function.arg instanceof Variable arg) {
         Object table = function.usesDots ? null : closure.state.argumentTable(extra);
         slots[arg.slot] = arg.captured ? new Cell(table) : table;
       }

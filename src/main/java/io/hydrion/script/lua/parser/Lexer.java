@@ -355,8 +355,7 @@ final class Lexer {
       at++;
     }
     LuaString word = intern(source, start, at - start);
-    Integer reserved = RESERVED.get(word);
-    if (reserved != null) {
+    if (RESERVED.get(word) instanceof Integer reserved) {
       return reserved;
     }
     value = word;

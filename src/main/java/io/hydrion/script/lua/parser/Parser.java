@@ -516,8 +516,7 @@ final class Parser {
   }
 
   private Expression variable(LuaString name) {
-    Variable local = scope.find(name);
-    if (local != null) {
+    if (scope.find(name) instanceof Variable local) {
       return new Local(local);
     }
     int upvalue = scope.upvalue(name);

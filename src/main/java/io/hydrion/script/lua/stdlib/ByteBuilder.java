@@ -35,7 +35,7 @@ public final class ByteBuilder {
     length = end;
   }
 
-  /** Makes room for the given number of additional bytes. */
+  /** Reserves space for the given number of additional bytes. */
   public void reserve(long more) {
     if (bytes.length - length < more) {
       grow(more);

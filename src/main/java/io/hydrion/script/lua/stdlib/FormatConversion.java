@@ -103,7 +103,7 @@ public final class FormatConversion {
   }
 
   /** How many bytes a number may take. */
-  public int room(double value) {
+  public int lengthMax(double value) {
     return width + Math.max(precision, 0) + (Math.abs(value) < 0x1p64 ? 40 : 340);
   }
 
@@ -221,7 +221,7 @@ public final class FormatConversion {
   /**
    * Writes a text, up to its first zero byte and no longer than the precision.
    *
-   * @param a has room for the text and the width
+   * @param a has space for the text and the width
    */
   int put(byte[] a, int at, byte[] text) {
     int length = 0;

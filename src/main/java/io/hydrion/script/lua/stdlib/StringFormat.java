@@ -51,13 +51,13 @@ final class StringFormat {
       case 'q' -> addQuoted(out, LuaArguments.string(args, index));
       case 'c' -> {
         double value = LuaArguments.number(args, index);
-        out.reserve(conversion.room(0));
+        out.reserve(conversion.lengthMax(0));
         int code = value > Integer.MIN_VALUE - 1.0 && value < 0x1p31 ? (int) value : 0;
         out.setLength(conversion.putByte(out.bytes(), out.length(), code));
       }
       case 'd', 'i', 'o', 'u', 'x', 'X', 'e', 'E', 'f', 'g', 'G' -> {
         double value = LuaArguments.number(args, index);
-        out.reserve(conversion.room(value));
+        out.reserve(conversion.lengthMax(value));
         out.setLength(conversion.put(out.bytes(), out.length(), value));
       }
       default ->

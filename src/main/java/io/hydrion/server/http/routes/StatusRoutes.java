@@ -41,8 +41,7 @@ public final class StatusRoutes implements Routes {
   }
 
   private void ready(RoutingContext context) {
-    String error = backend.unavailable().get();
-    if (error != null) {
+    if (backend.unavailable().get() instanceof String error) {
       HttpErrors.send(context.response(), 503, error);
     } else {
       respond(context, "{\"status\":\"ready\"}");

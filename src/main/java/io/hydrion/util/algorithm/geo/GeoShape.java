@@ -98,8 +98,7 @@ public final class GeoShape {
     longitudeRadians = longitude * RADIANS;
     latitudeRadians = latitude * RADIANS;
     latitudeCosine = Math.cos(latitudeRadians);
-    GeoPolygon area = polygon;
-    if (area != null) {
+    if (polygon instanceof GeoPolygon area) {
       cover(area.west(), area.south(), area.east(), area.north());
       setRows(area.south() - WIDER_DEGREES, area.north() + WIDER_DEGREES);
       setColumns(area.west() - WIDER_DEGREES, area.east() + WIDER_DEGREES);
@@ -295,8 +294,7 @@ public final class GeoShape {
     }
     double x = GeoHash.longitude(place);
     double y = GeoHash.latitude(place);
-    GeoPolygon area = polygon;
-    if (area != null) {
+    if (polygon instanceof GeoPolygon area) {
       distance = distanceTo(x, y);
       return area.contains(x, y);
     }

@@ -183,7 +183,7 @@ public final class SparseRegisters {
   /**
    * Changes a register of the run at a place to a value of at most 32.
    *
-   * @param end the end of the runs, which must be followed by room for {@link #growth}
+   * @param end the end of the runs, which must be followed by space for {@link #growth}
    * @return the new end of the runs
    */
   public static int set(ByteBuffer a, int from, int end, long place, int index, int value) {

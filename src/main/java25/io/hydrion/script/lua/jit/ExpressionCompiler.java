@@ -332,8 +332,7 @@ class ExpressionCompiler extends Assembler {
     code.loadConstant(upvalues.size()).anewarray(desc(Cell.class));
     for (int i = 0; i < upvalues.size(); i++) {
       code.dup().loadConstant(i);
-      Variable local = upvalues.get(i).local();
-      if (local != null) {
+      if (upvalues.get(i).local() instanceof Variable local) {
         code.aload(local(local));
       } else {
         upvalue(upvalues.get(i).index());

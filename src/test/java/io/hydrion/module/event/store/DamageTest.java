@@ -187,10 +187,10 @@ class DamageTest {
         assertThat(test.refusal(test.store.append("a", event, 1))).isEqualTo(Reason.NOT_WRITTEN);
       }
       test.disk.failAfter(SimulatedDisk.Call.WRITE, 1, "No space left on device");
-      for (boolean hasRoom : List.of(false, true)) {
+      for (boolean hasSpace : List.of(false, true)) {
         test.clock.advanceMillis(1000);
         test.store.runOnce();
-        assertThat(test.store.isWritable()).isEqualTo(hasRoom);
+        assertThat(test.store.isWritable()).isEqualTo(hasSpace);
       }
       assertThat(log.lines()).hasSize(2).first().asString().contains("No space left");
     }

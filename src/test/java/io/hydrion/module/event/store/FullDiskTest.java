@@ -63,7 +63,7 @@ class FullDiskTest {
         test.done(test.store.purge());
       }
       case "sweep" -> {
-        test.clock.advanceMillis(Scavenger.SWEEP_NS / 1_000_000);
+        test.clock.advanceMillis(Scavenger.SWEEP_NANOS / 1_000_000);
         test.store.runOnce();
       }
       default -> {

@@ -44,7 +44,7 @@ class RetentionTest {
   }
 
   private static void sweep(TestStore in) {
-    in.clock.advanceMillis(Scavenger.SWEEP_NS / 1_000_000);
+    in.clock.advanceMillis(Scavenger.SWEEP_NANOS / 1_000_000);
     in.store.runOnce();
   }
 

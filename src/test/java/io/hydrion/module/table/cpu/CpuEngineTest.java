@@ -67,8 +67,8 @@ class CpuEngineTest {
     }
   }
 
-  private static Query query(long memory, long timeoutNs, Clock clock) {
-    return new Query(Runnable::run, 1, memory, timeoutNs, clock);
+  private static Query query(long memory, long timeoutNanos, Clock clock) {
+    return new Query(Runnable::run, 1, memory, timeoutNanos, clock);
   }
 
   @Test

@@ -517,7 +517,7 @@ class GpuEngineTest {
   }
 
   @Test
-  void deviceWithoutRoom_isUsedAgainWhenThereIsSome() throws Throwable {
+  void deviceWithoutMemory_isUsedAgainWhenThereIsSome() throws Throwable {
     assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
     Plan plan = pinned(50_000);
     assertSame(pinned(1)); // after the self-test

@@ -4,13 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.cli.GpuTool;
+import io.hydrion.cli.Main;
 import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.encoding.Layout;
 import io.hydrion.module.table.gpu.GpuEngine.Choice;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.module.table.gpu.GpuStatus.State;
 import io.hydrion.module.table.plan.Plan;
+import io.hydrion.module.table.tool.GpuTool;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.ManualClock;
@@ -69,8 +70,8 @@ class GpuFaultsTest {
   }
 
   private int check() {
-    return new GpuTool(new PrintStream(printed, true, StandardCharsets.UTF_8))
-        .run(List.of("check"));
+    return Main.run(
+        new GpuTool(new PrintStream(printed, true, StandardCharsets.UTF_8)), List.of("check"));
   }
 
   @Test

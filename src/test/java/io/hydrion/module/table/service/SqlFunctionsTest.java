@@ -43,14 +43,14 @@ class SqlFunctionsTest extends CommandTest {
             + " INTERVAL '36 hours'";
     for (long recent : new long[] {2, 2, 0}) {
       assertThat(sql(statement)).isEqualTo(list(now(), now(), now().substring(0, 10), recent));
-      clock.advanceMillis(Times.DAY_US / 1000 + 7);
+      clock.advanceMillis(Times.DAY_MICROS / 1000 + 7);
     }
   }
 
   @Test
   void now_isTheTimeOfEachChangeAndLookUp() {
     for (int id = 3; id < 6; id++) {
-      clock.advanceMillis(Times.DAY_US / 1000 + 7);
+      clock.advanceMillis(Times.DAY_MICROS / 1000 + 7);
       assertThat(sql("INSERT INTO t VALUES (?, 'new', NOW())", "" + id)).isEqualTo(1L);
       assertThat(sql("UPDATE t SET s = NOW()::TEXT WHERE NOW() - seen < INTERVAL 1 HOUR"))
           .isEqualTo(1L);

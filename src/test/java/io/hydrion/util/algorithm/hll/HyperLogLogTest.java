@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Both layouts beside an array with one register a byte. */
 class HyperLogLogTest {
-  private static final int ROOM = 64 * 1024;
+  private static final int HEADROOM = 64 * 1024;
 
   private final long seed = TestSeed.get();
   private final SplittableRandom random = new SplittableRandom(seed);
@@ -77,7 +77,7 @@ class HyperLogLogTest {
   @Test
   void sparse_randomRegisters_asBytesAndDense() {
     for (int round = 0; round < 20; round++) {
-      byte[] a = new byte[ROOM];
+      byte[] a = new byte[HEADROOM];
       HyperLogLog.putEmpty(ByteBuffer.wrap(a), 0);
       int end = HyperLogLog.EMPTY_LENGTH;
       byte[] model = new byte[HyperLogLog.REGISTERS];

@@ -1,0 +1,54 @@
+package io.hydrion.cli.client;
+
+import io.hydrion.util.io.Network;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** How a tool reaches a server, or any node of a cluster. */
+public final class ConnectionOptions {
+  @Option(names = "--host", description = "default: ${DEFAULT-VALUE}")
+  public String host = "127.0.0.1";
+
+  @Option(
+      names = {"-p", "--port"},
+      description = "default: ${DEFAULT-VALUE}")
+  public int port = 6379;
+
+  @Option(names = "--user", description = "an ACL user")
+  public @Nullable String user;
+
+  @Option(
+      names = {"-a", "--password"},
+      description = "default: $HYDRION_REQUIREPASS")
+  public @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
+
+  @Mixin private TlsOptions tls = new TlsOptions();
+
+  /** What is wrong with the options; null: nothing. */
+  public @Nullable String validate() {
+    if (port < 1 || port > 0xffff) {
+      return "no port " + port;
+    }
+    return user != null && password == null ? "--user needs --password" : tls.validate();
+  }
+
+  public ShellSession open(String database) throws IOException {
+    List<String> credentials =
+        Stream.of(user, password).filter(Objects::nonNull).map(ShellSession::bytes).toList();
+    return new ShellSession(host, port, tls.network(), credentials, ShellSession.bytes(database));
+  }
+
+  public Network network() throws IOException {
+    return tls.network();
+  }
+
+  /** Connects to a node, and logs in. */
+  public RespConnection connect(String toHost, int toPort, int timeoutMillis) throws IOException {
+    return RespConnection.open(network(), toHost, toPort, user, password, timeoutMillis);
+  }
+}

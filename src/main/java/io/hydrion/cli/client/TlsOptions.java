@@ -1,0 +1,125 @@
+package io.hydrion.cli.client;
+
+import io.hydrion.security.tls.CertifiedKey;
+import io.hydrion.security.tls.Pem;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** How a tool connects with TLS; the options are named as those of redis-cli. */
+public final class TlsOptions {
+  @Option(names = "--tls", description = "connect with TLS")
+  private boolean isOn;
+
+  @Option(names = "--cacert", description = "the server's authority; default: those of the JDK")
+  private @Nullable Path authority;
+
+  @Option(names = "--cert", description = "the certificate to present")
+  private @Nullable Path certificate;
+
+  @Option(names = "--key", description = "its key; a password is in $HYDRION_TLS_KEY_FILE_PASS")
+  private @Nullable Path key;
+
+  public TlsOptions() {}
+
+  /** For a second server, whose options have other names. */
+  public TlsOptions(
+      boolean isOn, @Nullable Path authority, @Nullable Path certificate, @Nullable Path key) {
+    this.isOn = isOn;
+    this.authority = authority;
+    this.certificate = certificate;
+    this.key = key;
+  }
+
+  public boolean isOn() {
+    return isOn;
+  }
+
+  /** What is wrong with the options; null: nothing. */
+  public @Nullable String validate() {
+    if (!isOn && (authority != null || certificate != null || key != null)) {
+      return "--cacert, --cert and --key need --tls";
+    }
+    return (certificate == null) == (key == null) ? null : "--cert and --key need each other";
+  }
+
+  /** For RESP. Any certificate of an authority that is named is accepted. */
+  public Network network() throws IOException {
+    if (!isOn) {
+      return new SocketNetwork();
+    }
+    SslContextBuilder builder =
+        SslContextBuilder.forClient().keyManager(keys()).trustManager(trust());
+    JdkSslContext jdk = (JdkSslContext) builder.sslProvider(SslProvider.JDK).build();
+    return new SocketNetwork(
+        (socket, host) -> {
+          SSLSocket secure =
+              (SSLSocket)
+                  jdk.context()
+                      .getSocketFactory()
+                      .createSocket(socket, host, socket.getPort(), true);
+          SSLParameters parameters = secure.getSSLParameters();
+          parameters.setEndpointIdentificationAlgorithm(authority == null ? "HTTPS" : null);
+          secure.setSSLParameters(parameters);
+          secure.startHandshake();
+          return secure;
+        });
+  }
+
+  /** The certificate to present; null: none. */
+  public @Nullable KeyManagerFactory keys() throws IOException {
+    if (certificate == null || key == null) {
+      return null;
+    }
+    CertifiedKey own =
+        CertifiedKey.read(certificate, key, System.getenv("HYDRION_TLS_KEY_FILE_PASS"));
+    try {
+      KeyStore store = emptyStore();
+      store.setKeyEntry("own", own.key(), new char[0], own.chain().toArray(X509Certificate[]::new));
+      KeyManagerFactory keys =
+          KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+      keys.init(store, new char[0]);
+      return keys;
+    } catch (GeneralSecurityException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** The authorities to trust; null: those of the JDK. */
+  public @Nullable TrustManagerFactory trust() throws IOException {
+    if (authority == null) {
+      return null;
+    }
+    try {
+      KeyStore store = emptyStore();
+      for (X509Certificate each : Pem.certificates(authority)) {
+        store.setCertificateEntry("authority" + store.size(), each);
+      }
+      TrustManagerFactory trust =
+          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(store);
+      return trust;
+    } catch (GeneralSecurityException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
+    KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+    store.load(null, null);
+    return store;
+  }
+}

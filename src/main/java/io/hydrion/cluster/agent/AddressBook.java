@@ -1,0 +1,78 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.gossip.Gossip;
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Where the other nodes are, by gossip, the seeds and the topology. Thread-safe. */
+record AddressBook(
+    String id,
+    Gossip gossip,
+    Membership membership,
+    RandomGenerator random,
+    Supplier<Topology> topology,
+    Supplier<Topology> lastKnown,
+    Supplier<? extends Collection<MemberMetadata>> reachedSeeds) {
+  /** The bus address of a node: where gossip or the seeds have seen it, or the topology has it. */
+  @Nullable String address(String node) {
+    if (gossip.find(node) instanceof MemberMetadata metadata) {
+      return metadata.address();
+    }
+    for (MemberMetadata seed : reachedSeeds.get()) {
+      if (seed.id().equals(node)) {
+        return seed.address();
+      }
+    }
+    Node listed = topology.get().node(node);
+    return listed == null ? null : listed.busAddress();
+  }
+
+  /**
+   * The address of any node of this cluster: it may know the leader. Nodes that have moved may have
+   * found only each other, so one without a lease to lose also tries those that gossip has lost.
+   */
+  @Nullable String anyAddress(boolean hasLease) {
+    Map<String, String> byId = new HashMap<>();
+    nearby()
+        .filter(
+            other ->
+                !other.id().equals(id) && Objects.equals(other.cluster(), membership.cluster()))
+        .forEach(other -> byId.put(other.id(), other.address()));
+    if (byId.isEmpty() || !hasLease) {
+      for (Node node : lastKnown.get().nodes()) {
+        byId.putIfAbsent(node.id(), node.busAddress());
+      }
+      byId.remove(id);
+    }
+    List<String> others = List.copyOf(byId.values());
+    return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
+  }
+
+  /** The nodes that gossip or the seeds have found. */
+  Stream<MemberMetadata> nearby() {
+    return Stream.concat(gossip.others().stream(), reachedSeeds.get().stream());
+  }
+
+  /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
+  void contactMissing() {
+    List<Node> missing =
+        topology.get().nodes().stream()
+            .filter(node -> !node.id().equals(id) && gossip.find(node.id()) == null)
+            .toList();
+    if (!missing.isEmpty()) {
+      Node node = missing.get(random.nextInt(missing.size()));
+      gossip.greet(node.id(), node.busAddress());
+    }
+  }
+}

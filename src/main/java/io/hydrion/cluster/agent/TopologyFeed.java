@@ -1,0 +1,76 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.topology.Topology;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Passes the newest topology to listeners, which may be slow, on a thread of its own. Thread-safe.
+ */
+final class TopologyFeed {
+  private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
+
+  private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+  private final SerialExecutor delivery = new SerialExecutor("hydrion-topology");
+  private final Supplier<Topology> topology;
+
+  /** The newest topology that the listeners have applied. */
+  private volatile Topology delivered = Topology.EMPTY;
+
+  private volatile boolean isHeld;
+
+  TopologyFeed(Supplier<Topology> topology) {
+    this.topology = topology;
+  }
+
+  void add(Consumer<Topology> listener) {
+    listeners.add(listener);
+  }
+
+  /** Is called when there is a newer topology. */
+  void signal() {
+    delivery.execute(this::deliver);
+  }
+
+  /** Whether the listeners have applied the newest topology. */
+  boolean isCurrent() {
+    return delivered == topology.get();
+  }
+
+  /** Hides all changes while the slots that this node brings are not in its new cluster yet. */
+  void hold() {
+    isHeld = true;
+  }
+
+  boolean isHeld() {
+    return isHeld;
+  }
+
+  void release() {
+    isHeld = false;
+    signal();
+  }
+
+  private void deliver() {
+    Topology newest = topology.get();
+    if (newest != delivered && newest.epoch() > 0 && !isHeld) {
+      for (Consumer<Topology> listener : listeners) {
+        try {
+          listener.accept(newest);
+        } catch (RuntimeException e) {
+          LOG.error("Topology {} could not be applied", newest.epoch(), e);
+        }
+      }
+      delivered = newest;
+    }
+  }
+
+  void close() {
+    delivery.shutdown();
+  }
+}

@@ -1,0 +1,163 @@
+package io.hydrion.execution;
+
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.store.zset.SortedSetValue;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The flyweights through which a command sees the collections of its {@link Database}. Belongs to a
+ * worker; the locks of the keys' shards are held.
+ */
+public final class CollectionViews {
+  private final Request request;
+  private final Worker worker;
+  private final Database db;
+  private final List<ValueDraft> drafts = new ArrayList<>();
+  private final HashValue.ExpiredVisitor onExpiredField = this::fieldExpires;
+  private @Nullable SetValue set;
+  private @Nullable SetValue otherSet;
+  private @Nullable HashValue hash;
+  private @Nullable StreamValue stream;
+  private @Nullable ArrayValue array;
+  private @Nullable SortedSetValue sortedSet;
+  private @Nullable ListValue list;
+  private @Nullable ListValue otherList;
+
+  CollectionViews(Request request, Database db) {
+    this.request = request;
+    this.db = db;
+    worker = request.worker();
+  }
+
+  /**
+   * The set at a key that has just been looked up, empty when there is none. Valid until the next
+   * call.
+   *
+   * @throws CommandError WRONGTYPE
+   */
+  public SetValue set(Entry entry) {
+    Database.require(entry, ValueType.SET);
+    set = set == null ? new SetValue(db, db.partition(entry), entry) : set;
+    set.open(db.partition(entry), entry);
+    return set;
+  }
+
+  /** A second set, usable at the same time as {@link #set}. */
+  public SetValue otherSet(Entry entry) {
+    Database.require(entry, ValueType.SET);
+    otherSet = otherSet == null ? new SetValue(db, db.partition(entry), entry) : otherSet;
+    otherSet.open(db.partition(entry), entry);
+    return otherSet;
+  }
+
+  /** As {@link #set}, but it stays valid after further calls. */
+  public SetValue newSet(Entry entry) {
+    Database.require(entry, ValueType.SET);
+    SetValue own = new SetValue(db, db.partition(entry), entry);
+    own.open(db.partition(entry), entry);
+    return own;
+  }
+
+  /** As {@link #set}, for a hash. */
+  public HashValue hash(Entry entry) {
+    Database.require(entry, ValueType.HASH);
+    worker.events().expired.clear();
+    worker.events().changed.clear();
+    hash = hash == null ? new HashValue(db, db.partition(entry), entry) : hash;
+    hash.open(db.partition(entry), entry);
+    long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
+    hash.setNow(now, worker.context().flags().expiresKeys(), onExpiredField);
+    return hash;
+  }
+
+  private void fieldExpires(ByteBuffer a, int off, int len) {
+    worker.events().expired.add(a, off, len);
+    worker.effects().deletedField(db.index(), Objects.requireNonNull(hash).entry(), a, off, len);
+  }
+
+  /** As {@link #set}, for a stream. */
+  public StreamValue stream(Entry entry) {
+    Database.require(entry, ValueType.STREAM);
+    stream = stream == null ? new StreamValue(db, db.partition(entry), entry) : stream;
+    stream.open(db.partition(entry), entry);
+    return stream;
+  }
+
+  /** As {@link #set}, for an array. */
+  public ArrayValue array(Entry entry) {
+    Database.require(entry, ValueType.ARRAY);
+    array = array == null ? new ArrayValue(db, db.partition(entry), entry) : array;
+    array.open(db.partition(entry), entry);
+    return array;
+  }
+
+  /** As {@link #set}, for a sorted set. */
+  public SortedSetValue sortedSet(Entry entry) {
+    Database.require(entry, ValueType.SORTED_SET);
+    sortedSet = sortedSet == null ? new SortedSetValue(db, db.partition(entry), entry) : sortedSet;
+    sortedSet.open(db.partition(entry), entry);
+    return sortedSet;
+  }
+
+  /** As {@link #sortedSet}, but it stays valid after further calls. */
+  public SortedSetValue newSortedSet(Entry entry) {
+    Database.require(entry, ValueType.SORTED_SET);
+    SortedSetValue own = new SortedSetValue(db, db.partition(entry), entry);
+    own.open(db.partition(entry), entry);
+    return own;
+  }
+
+  /** As {@link #set}, for a list. */
+  public ListValue list(Entry entry) {
+    Database.require(entry, ValueType.LIST);
+    list = list == null ? new ListValue(db, db.partition(entry), entry) : list;
+    list.open(db.partition(entry), entry);
+    return list;
+  }
+
+  /** A second list, usable at the same time as {@link #list}. */
+  public ListValue otherList(Entry entry) {
+    Database.require(entry, ValueType.LIST);
+    otherList = otherList == null ? new ListValue(db, db.partition(entry), entry) : otherList;
+    otherList.open(db.partition(entry), entry);
+    return otherList;
+  }
+
+  /**
+   * A value under construction, to be stored at a key of this database. It ends with the command.
+   */
+  public ValueDraft draft() {
+    drafts.add(new ValueDraft(db.limits(), request.keyspace()));
+    return drafts.getLast();
+  }
+
+  void closeDrafts() {
+    while (!drafts.isEmpty()) {
+      drafts.removeLast().close();
+    }
+  }
+
+  /** See {@link Worker#forgetValues}. */
+  void forgetValues() {
+    set = null;
+    otherSet = null;
+    hash = null;
+    stream = null;
+    array = null;
+    sortedSet = null;
+    list = null;
+    otherList = null;
+  }
+}

@@ -1,0 +1,272 @@
+package io.hydrion.execution;
+
+import io.hydrion.execution.metrics.Telemetry;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.state.ServerFlags;
+import io.hydrion.execution.tracking.Tracking;
+import io.hydrion.execution.worker.CommandTimer;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.ReplyTooLargeException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.store.Stores;
+import io.hydrion.store.tier.TierException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** Steps 3 to 5 of {@link CommandExecutor}: what happens under a command's locks. Thread-safe. */
+final class HandlerRunner {
+  private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
+
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final ServerFlags serverFlags;
+  private final Telemetry telemetry;
+  private final Stores stores;
+  private final Tracking tracking;
+
+  HandlerRunner(ServerContext context, CommandExecutor executor) {
+    this.context = context;
+    this.executor = executor;
+    serverFlags = context.flags();
+    telemetry = context.telemetry();
+    stores = context.keyspace().stores();
+    tracking = context.tracking();
+  }
+
+  /** Runs a handler whose locks are held, logs its effects, counts and times it. */
+  void invoke(Worker worker, Request request, CommandHandler handler, RespWriter out) {
+    CommandSpec command = request.command();
+    long written = out.drained() + out.length();
+    out.forgetErrors();
+    long began = worker.timer().lastNanos();
+    Effects effects = worker.effects();
+    effects.begin();
+    long changes = worker.stats().dirty;
+    boolean hasRun = handle(request, handler, out, effects);
+    if (effects.hasSource() && !worker.isNested()) {
+      effects.passSource();
+    }
+    if (effects.isKept() && worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
+      effects.changed(request);
+    }
+    if (stores.isUsed()) {
+      worker.storeRules().finish(request);
+    }
+    if (effects.isKept() && !worker.isNested()) {
+      effects.append();
+    }
+    worker.keyChanges().deliver();
+    if (tracking.isActive() && hasRun) {
+      track(request);
+    }
+    if (stores.isUsed() && !effects.isCollecting()) { // the lanes of a batch only borrow locks
+      worker.storeRules().demote(request);
+    }
+    if (serverFlags.isWritableReplica()
+        && worker.stats().dirty != changes
+        && !request.session().isPrimary()) {
+      executor.localExpiries().track(request);
+    }
+    if (serverFlags.holdsReplies() && !worker.isNested() && hasRun) {
+      hold(worker, request, out, written, worker.stats().dirty != changes);
+    }
+    boolean failed = out.takeErrors();
+    boolean isRetry = request.isRetry();
+    if (!isRetry) {
+      worker.stats().commands++;
+    }
+    if (request.suspension().waits()) {
+      worker.timer().waits(command, isRetry);
+      beginWaiting(worker, request);
+      return;
+    }
+    if (failed) {
+      worker.stats().failed[command.id()]++;
+    }
+    long replied = Math.max(0, out.drained() + out.length() - written);
+    long elapsed = worker.timer().called(command, request.byteCount() + replied, began, isRetry);
+    if (elapsed != CommandTimer.IN_RUN) {
+      observe(worker, request, elapsed, replied);
+    }
+  }
+
+  /** Records the keys that the client may cache from the reply. */
+  private void track(Request request) {
+    if (!request.suspension().waits() || request.suspension().work() != null) {
+      tracking.ran(request.client(), request.command(), request);
+    } else if (!request.isRetry()) {
+      tracking.blocks(request.client(), request.command(), request);
+    }
+  }
+
+  /** Makes the reply to a command wait for replicas, if it has to. */
+  private void hold(
+      Worker worker, Request request, RespWriter out, long written, boolean isChange) {
+    if (out.drained() + out.length() > written
+        && (isChange || worker.locks().held() != 0) // it has read a key
+        && serverFlags.holds(request.session(), isChange)) {
+      long offset = context.journal().changedOffset();
+      worker.holdReply(out, written, offset, isChange, serverFlags.needsAll(request.session()));
+    }
+  }
+
+  private void observe(Worker worker, Request request, long elapsedNanos, long replyBytes) {
+    CommandSpec command = request.command();
+    if (!command.isBrief()) {
+      worker.readClock();
+    }
+    telemetry.ran(command, request, request.session(), worker.nowMillis(), elapsedNanos);
+    long requestBytes = worker.isNested() ? 0 : request.respLength();
+    telemetry.carried(
+        command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
+    // What a script calls is part of the script's cost.
+    if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
+      telemetry.hotKeys().ran(command, request, elapsedNanos, request.respLength() + replyBytes);
+    }
+    if (!request.isRetry()) {
+      telemetry.feedMonitors(worker, command, request, request.session(), request.db().index());
+    }
+  }
+
+  /** Blocks the client of a command that has not replied; its locks are held. */
+  private void beginWaiting(Worker worker, Request request) {
+    request.suspension().takeAttempts().forEach(executor.blocking()::tryAgainAt);
+    if (request.isRetry()) {
+      return; // it is already waiting
+    }
+    telemetry.feedMonitors(
+        worker, request.command(), request, request.session(), request.db().index());
+    Suspension.Wait wait = request.suspension().waitForKeys();
+    Suspension.Work work = request.suspension().work();
+    if (wait != null) {
+      executor.blocking().begin(request, wait);
+    } else if (work != null) {
+      executor.background().begin(request, work);
+    }
+  }
+
+  /**
+   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
+   *
+   * @return false when the interceptor has kept it from running, so that its reply tells of no key
+   */
+  private boolean handle(Request request, CommandHandler handler, RespWriter out, Effects effects) {
+    long changes = request.worker().stats().dirty;
+    int length = out.length();
+    long drained = out.beginReply();
+    Session session = request.session();
+    try {
+      CommandInterceptor current = executor.interceptor();
+      String refusal = current == null ? null : current.refuse(request);
+      if (refusal == null) {
+        if (stores.isUsed()) {
+          request.worker().storeRules().begin(request);
+        }
+        request.memory().checkBeforeStart();
+        if (request.command().has(CommandFlags.WRITE)) {
+          write(request, handler, out, effects);
+        } else if (current != null
+            && session.peer() == Session.Peer.NODE
+            && current.mayReplaceReply(request)) {
+          out.withoutSink(() -> handler.handle(request, out));
+        } else {
+          handler.handle(request, out);
+        }
+        assert out.drained() != drained
+            || Replies.areWhole(
+                out.bytes(), length, out.length(), mayReplyOften(request.command()));
+        if (current != null && session.peer() == Session.Peer.NODE && out.drained() == drained) {
+          current.replied(request, out, length);
+        }
+      } else {
+        refuse(request, refusal, out);
+        return false;
+      }
+    } catch (NoMemoryException e) {
+      effects.dropUnfinished();
+      if (request.worker().stats().dirty != changes && request.command().has(CommandFlags.WRITE)) {
+        effects.failedHalfWay();
+      }
+      replaceReply(session, out, length, drained, Errors.of(e));
+    } catch (CommandError e) {
+      replaceReply(session, out, length, drained, e.getMessage());
+    } catch (TierException e) {
+      effects.dropUnfinished();
+      replaceReply(session, out, length, drained, String.valueOf(e.getMessage()));
+    } catch (ReplyTooLargeException e) {
+      effects.dropUnfinished();
+      out.truncate(out.drained() == drained ? length : 0);
+      boolean hasDoneNothing =
+          out.drained() == drained
+              && (request.command().has(CommandFlags.READONLY)
+                  || (request.command().has(CommandFlags.WRITE)
+                      && request.worker().stats().dirty == changes));
+      if (hasDoneNothing || request.worker().isCalledByScript()) {
+        out.error(NoMemoryException.WORK_ERROR);
+      } else {
+        session.closeAfterReply();
+      }
+    } catch (RuntimeException | AssertionError | StackOverflowError e) {
+      LOG.error("command {} failed", request.command().fullName(), e);
+      effects.dropUnfinished();
+      String text =
+          "ERR internal error in '" + request.command().fullName() + "', see the server's log";
+      replaceReply(session, out, length, drained, text);
+    } finally {
+      request.finish();
+    }
+    return true;
+  }
+
+  /**
+   * Runs a write to its end, even without memory for its reply: half of one could not be logged.
+   */
+  private void write(Request request, CommandHandler handler, RespWriter out, Effects effects) {
+    if (effects.isKept()) {
+      effects.prepare(request);
+    }
+    boolean hasOverflowed;
+    out.deferOverflow();
+    try {
+      handler.handle(request, out);
+    } finally {
+      hasOverflowed = out.endDeferral();
+    }
+    if (hasOverflowed) {
+      throw new ReplyTooLargeException();
+    }
+  }
+
+  void refuse(Request request, String refusal, RespWriter out) {
+    if (!executor.forward(request, refusal)) {
+      if (request.command().has(CommandFlags.LOCKS_QUEUED)) {
+        Transactions.discard(context, request.session());
+      }
+      out.error(refusal);
+    }
+  }
+
+  /**
+   * Whether a command may send several replies: (P|S)SUBSCRIBE and similar do, one per channel,
+   * within EXEC too.
+   */
+  private static boolean mayReplyOften(CommandSpec command) {
+    return command.has(CommandFlags.PUBSUB) || command.has(CommandFlags.LOCKS_QUEUED);
+  }
+
+  /** Replaces what a handler has written by an error, unless part of it has already been sent. */
+  private static void replaceReply(
+      Session session, RespWriter out, int length, long drained, String error) {
+    if (out.drained() == drained) {
+      out.truncate(length);
+    } else {
+      session.closeAfterReply();
+    }
+    out.error(error);
+  }
+}

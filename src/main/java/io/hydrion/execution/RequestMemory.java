@@ -1,0 +1,197 @@
+package io.hydrion.execution;
+
+import io.hydrion.memory.Copies;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Reservation;
+import io.hydrion.protocol.spec.CommandFlags;
+import io.hydrion.util.Buffers;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.Set;
+
+/** The work-memory that a running command has reserved, and the checks of what it may take. */
+public final class RequestMemory {
+  /** A command may use this much without asking: each thread runs only one. */
+  private static final int UNRESERVED_MAX = 256 * 1024;
+
+  /** Requests up to this size may always wait: they take no more than their clients do anyway. */
+  private static final int WAITING_FREE = 4096;
+
+  private static final Set<String> COLLECTIONS =
+      Set.of("hash", "list", "set", "sorted-set", "geo", "stream", "array");
+
+  private final Request request;
+  private final Worker worker;
+  private final Reservation reservation;
+  private long neededBytes;
+  private long handedOverBytes;
+  private byte[] scratch = Bytes.EMPTY;
+
+  RequestMemory(Request request) {
+    this.request = request;
+    worker = request.worker();
+    reservation = worker.context().budget().work().reservation(MemoryBudget.Part.COMMANDS);
+  }
+
+  /**
+   * Reserves work-memory until the command ends. Call it before the first change.
+   *
+   * @throws NoMemoryException when that much is not free
+   */
+  public void reserve(long moreBytes) {
+    neededBytes += moreBytes;
+    if (neededBytes - reservation.bytes() >= UNRESERVED_MAX) {
+      long missing = neededBytes - reservation.bytes();
+      if (request.isReplaying()
+          && Heap.fits(neededBytes, missing)) { // it must not be refused for others' work
+        reservation.add(missing);
+      } else if (!reservation.tryGrow(missing)) {
+        neededBytes -= moreBytes;
+        throw NoMemoryException.forWork(missing);
+      }
+    }
+  }
+
+  /**
+   * Returns a zeroed array, which is {@linkplain #reserve reserved}.
+   *
+   * @throws NoMemoryException when that much is not free
+   */
+  public byte[] allocate(int length) {
+    return grow(Bytes.EMPTY, length);
+  }
+
+  /** As {@link #allocate}, for a longer copy of an array, which it replaces. */
+  public byte[] grow(byte[] array, int length) {
+    reserve(length - array.length);
+    return Copies.of(array, 0, length);
+  }
+
+  /**
+   * Copies a range to the start of an array, which is valid until the next call.
+   *
+   * @throws NoMemoryException when there is no memory for it
+   */
+  public byte[] scratchCopy(ByteBuffer from, int offset, int length) {
+    if (scratch.length < length) {
+      scratch = grow(scratch, Math.max(length, 2 * Math.min(scratch.length, UNRESERVED_MAX)));
+    }
+    Buffers.copy(from, offset, scratch, 0, length);
+    return scratch;
+  }
+
+  /** As {@link #reserve}; false instead of the exception. */
+  public boolean tryReserve(long moreBytes) {
+    try {
+      reserve(moreBytes);
+      return true;
+    } catch (NoMemoryException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Checks that the command can wait for {@linkplain Suspension#await work}, during which it is
+   * kept as a copy.
+   *
+   * @throws NoMemoryException when it is large, and work-memory is used up
+   */
+  public void reserveToWait() {
+    if (!request.isRetry() && request.byteCount() > WAITING_FREE) {
+      reserve(Math.max(request.byteCount(), UNRESERVED_MAX));
+      unreserve(Math.max(0, UNRESERVED_MAX - request.byteCount()));
+    }
+  }
+
+  /** Gives back a part of what it has reserved. */
+  public void unreserve(long fewerBytes) {
+    neededBytes -= fewerBytes;
+    reservation.add(Math.min(0, neededBytes - reservation.bytes()));
+  }
+
+  /** What the handler had reserved when it made its client wait. */
+  long takeHandedOver() {
+    long taken = handedOverBytes;
+    handedOverBytes = 0;
+    return taken;
+  }
+
+  /** Gives all back, once the handler has returned. */
+  void release() {
+    if (neededBytes != 0) {
+      handedOverBytes = request.suspension().work() == null ? 0 : neededBytes;
+      neededBytes = 0;
+      scratch = Bytes.EMPTY;
+      reservation.close();
+    }
+  }
+
+  /**
+   * Refuses a command before it begins if it might run out of memory half-way.
+   *
+   * @throws NoMemoryException in that case
+   */
+  void checkBeforeStart() {
+    if (request.command().has(CommandFlags.DENYOOM)
+        && (worker.isNested() || request.keyspace().slabs().isFull())) {
+      checkDataLimit();
+    }
+    if (worker.isNested()
+        && worker.changes().isFull()
+        && request.isCalledByScript()
+        && !request.isReplaying()) {
+      throw NoMemoryException.forWork(0);
+    }
+    if (request.byteCount()
+        > UNRESERVED_MAX) { // its keys are copied for watchers, events and the like
+      boolean unused = request.keys((i, flags) -> checkName(request.length(i)));
+      if (request.command().has(CommandFlags.DENYOOM)
+          && COLLECTIONS.contains(request.command().group())) {
+        checkElements();
+      }
+    }
+  }
+
+  private void checkElements() {
+    for (int i = 1; i < request.argc(); i++) {
+      if (request.length(i) > elementLengthMax()) {
+        throw NoMemoryException.forWork(request.length(i));
+      }
+    }
+  }
+
+  /** An element is loaded through a buffer, also when the server has filled up since. In bytes. */
+  public long elementLengthMax() {
+    return request.isCopying() ? Long.MAX_VALUE : worker.context().budget().work().limit() / 2;
+  }
+
+  /**
+   * Refuses a command that may grow the data beyond maxmemory, as in Redis, when it would not load
+   * again. The margin lets consumers drain a full server.
+   *
+   * @throws NoMemoryException in that case
+   */
+  public void checkDataLimit() {
+    MemoryBudget budget = worker.context().budget();
+    if (request.keyspace().slabs().isFull()
+        || (!request.isReplaying() && budget.machineExcess() > budget.capacity() / 32)) {
+      throw NoMemoryException.forData(request.byteCount());
+    }
+  }
+
+  /**
+   * Refuses a key, a field that expires or an option of this length if it takes more than an eighth
+   * of work-memory. Such names are copied where nothing may fail any more.
+   *
+   * @throws NoMemoryException in that case
+   */
+  public void checkName(int length) {
+    if (length > Heap.UNCHECKED_MAX
+        && length > worker.context().budget().work().limit() / 8
+        && !request.isReplaying()) {
+      throw NoMemoryException.forWork(length);
+    }
+  }
+}

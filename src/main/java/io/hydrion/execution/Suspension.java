@@ -1,0 +1,166 @@
+package io.hydrion.execution;
+
+import io.hydrion.execution.session.BlockedClient;
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.QueuedCommand;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.ByteKey;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+
+/** How a running command makes its client wait: for keys, or for work on another thread. */
+public final class Suspension {
+  /** What a client that found nothing to take is to wait for. */
+  record Wait(
+      List<DatabaseKey> keys,
+      QueuedCommand command,
+      long timeoutMillis,
+      Consumer<RespWriter> timeoutReply) {}
+
+  /** Work to do without locks before a command can be finished. */
+  record Work(Runnable task, CommandHandler then, Runnable last, boolean thenWrites) {}
+
+  private final Request request;
+  private Map<DatabaseKey, Long> attempts = new HashMap<>();
+  private boolean waits;
+  private @Nullable Wait wait;
+  private @Nullable Work work;
+  private @Nullable QueuedCommand retained;
+
+  Suspension(Request request) {
+    this.request = request;
+  }
+
+  void reset() {
+    retained = null;
+    if (waits) {
+      waits = false;
+      wait = null;
+      work = null;
+    }
+  }
+
+  /**
+   * Blocks the client until one of the keys becomes ready and the command, run again, finds what it
+   * needs, or until the timeout. The handler must not reply.
+   *
+   * @param firstKey the position of the first key to wait for
+   * @param lastKey the position of the last one; less than the first: no keys
+   * @param timeoutMillis 0: no timeout
+   */
+  public void block(
+      int firstKey, int lastKey, long timeoutMillis, Consumer<RespWriter> timeoutReply) {
+    block(firstKey, lastKey, timeoutMillis, timeoutReply, i -> null);
+  }
+
+  /**
+   * As above.
+   *
+   * @param rewritten gives a new value for an argument when the command is run again; null:
+   *     unchanged
+   */
+  public void block(
+      int firstKey,
+      int lastKey,
+      long timeoutMillis,
+      Consumer<RespWriter> timeoutReply,
+      IntFunction<byte @Nullable []> rewritten) {
+    if (!request.isRetry()) {
+      request.memory().reserve(BlockedClient.memory(lastKey - firstKey + 1, request.byteCount()));
+    }
+    waits = true;
+    if (request.isRetry()) {
+      return;
+    }
+    Set<DatabaseKey> keys = new LinkedHashSet<>();
+    for (int i = firstKey; i <= lastKey; i++) {
+      keys.add(new DatabaseKey(request.db().index(), new ByteKey(request.copy(i))));
+    }
+    wait = new Wait(List.copyOf(keys), request.queue(rewritten), timeoutMillis, timeoutReply);
+  }
+
+  /**
+   * Makes clients blocked on a key retry at a time, in ms since the epoch, whether or not the key
+   * has changed by then.
+   */
+  public void tryAgainAt(int key, long millis) {
+    DatabaseKey waitedFor = new DatabaseKey(request.db().index(), new ByteKey(request.copy(key)));
+    attempts.merge(waitedFor, millis, Math::min);
+  }
+
+  /** Removes and returns what was passed to {@link #tryAgainAt}. */
+  Map<DatabaseKey, Long> takeAttempts() {
+    if (attempts.isEmpty()) {
+      return Map.of();
+    }
+    Map<DatabaseKey, Long> taken = attempts;
+    attempts = new HashMap<>();
+    return taken;
+  }
+
+  /**
+   * Makes the client wait while a separate thread does work that needs no lock and may take long.
+   * Then the command is finished under the locks of its keys, which may have changed meanwhile. The
+   * handler must not reply.
+   *
+   * @param then runs in place of the command's handler; it may make the client wait again
+   */
+  public void await(Runnable task, CommandHandler then) {
+    await(task, then, () -> {});
+  }
+
+  /** As above; {@code last} runs in any case, once the reply counts as the client's memory. */
+  public void await(Runnable task, CommandHandler then, Runnable last) {
+    waits = true;
+    work = new Work(task, then, last, false);
+  }
+
+  /**
+   * As above, where {@code then} makes the change of a write command. It waits while writes are
+   * paused, and does not run if they have been refused meanwhile, as on a new replica.
+   */
+  public void awaitToWrite(Runnable task, CommandHandler then, Runnable last) {
+    waits = true;
+    work = new Work(task, then, last, request.isWrite());
+  }
+
+  /**
+   * An argument for the task of {@link #await}, which must not change it. It lies in the copy that
+   * a waiting command needs anyway.
+   *
+   * @throws NoMemoryException when there is no memory for that
+   */
+  public ByteBuffer retain(int i) {
+    QueuedCommand copy = request.queue();
+    retained = copy;
+    return ByteBuffer.wrap(copy.bytes()).slice(copy.offsets()[i], request.length(i));
+  }
+
+  /** The copy that {@link #retain} has made. */
+  @Nullable QueuedCommand retained() {
+    return retained;
+  }
+
+  /** Whether the command makes its client wait and has not replied. */
+  public boolean waits() {
+    return waits;
+  }
+
+  /** What the client is to wait for; null when it is already waiting, or waits for work. */
+  @Nullable Wait waitForKeys() {
+    return wait;
+  }
+
+  /** The work that the client is to wait for; null: none. */
+  @Nullable Work work() {
+    return work;
+  }
+}

@@ -1,0 +1,42 @@
+package io.hydrion.execution.change;
+
+import io.hydrion.store.Partition;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A subscriber to the stream of key changes; see {@link KeyListeners}. It is called on the thread
+ * that has made a change, which still holds the lock of the shard, so it may be called for
+ * different shards at once. It must be quick, and change no key.
+ */
+@FunctionalInterface
+public interface KeyListener {
+  /** Why all keys of a database are replaced. */
+  enum Replacement {
+    FLUSH,
+    SWAP,
+    /** A file has been loaded. */
+    LOAD,
+    /** A replica takes over a copy of its primary's keys. */
+    FULL_SYNC
+  }
+
+  /**
+   * Tells of a key after the command that has changed it, also within a transaction or script. The
+   * changes of a shard come in their order; one command may report a key more than once.
+   */
+  void keyChanged(KeyChange change, ChangeOrigin origin);
+
+  /**
+   * The keys that a database has in one shard are being replaced. A null partition is empty; both
+   * can be read during the call.
+   */
+  default void partitionReplaced(
+      int shard,
+      int database,
+      @Nullable Partition before,
+      @Nullable Partition after,
+      ChangeOrigin origin) {}
+
+  /** Follows the last {@link #partitionReplaced} of a replacement, even if there was none. */
+  default void keysReplaced(Replacement why, ChangeOrigin origin) {}
+}

@@ -1,0 +1,69 @@
+package io.hydrion.execution.change;
+
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.ByteKey;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The changes that the listeners have yet to hear of. Belongs to a worker, which holds their locks.
+ */
+public final class PendingChanges {
+  /*
+   * A handler signals a change before it has written the value, or removed the key, so changes wait
+   * for its end. Those that it makes are bounded by its arguments. Expiry, eviction and slot moves are
+   * not, but they come where no write is half done, so the earlier changes can be delivered there.
+   */
+  private static final int BYTES_MAX = 64 * 1024;
+  private static final int BYTES_PER_CHANGE = 64;
+
+  private final Keyspace keyspace;
+  private final KeyListeners listeners;
+  private List<KeyChange> changes = new ArrayList<>();
+  private @Nullable ChangeOrigin origin;
+  private long bytes;
+
+  public PendingChanges(Keyspace keyspace, KeyListeners listeners) {
+    this.keyspace = keyspace;
+    this.listeners = listeners;
+  }
+
+  /** Records a change of an entry's key, if anybody listens. */
+  public void add(
+      int database, Entry entry, KeyChange.Reason reason, String event, ChangeOrigin by) {
+    if (listeners.isActive()) {
+      if (origin != by || (bytes > BYTES_MAX && !reason.isRequested())) {
+        deliver();
+      }
+      origin = by;
+      bytes += BYTES_PER_CHANGE + entry.keyLength();
+      changes.add(
+          new KeyChange(
+              database,
+              new ByteKey(entry.copyKey()),
+              reason,
+              event,
+              keyspace.shardOfSlot(entry.slot())));
+    }
+  }
+
+  /** Tells the listeners of all changes so far. */
+  public void deliver() {
+    if (origin != null) {
+      deliver(origin);
+    }
+  }
+
+  private void deliver(ChangeOrigin by) {
+    List<KeyChange> taken = changes;
+    changes = new ArrayList<>(2);
+    origin = null;
+    bytes = 0;
+    for (KeyChange change : taken) {
+      assert change.shard().isHeld();
+      listeners.keyChanged(change, by);
+    }
+  }
+}

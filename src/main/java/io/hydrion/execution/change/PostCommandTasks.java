@@ -1,0 +1,134 @@
+package io.hydrion.execution.change;
+
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.PubSub;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.WorkMemory;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What to do about changes once the locks of their keys are released: events and messages to
+ * publish, and ready keys that blocked clients wait for. Belongs to a worker.
+ */
+public final class PostCommandTasks {
+  /** Something to be published. */
+  public sealed interface Notice {}
+
+  /**
+   * A keyspace event.
+   *
+   * @param fields the names of the hash fields that it is about; empty when nobody asks for them
+   */
+  public record Event(int eventClass, String name, int database, byte[] key, List<byte[]> fields)
+      implements Notice {}
+
+  /** Something that is to follow the command's reply. */
+  public record AfterReplyTask(Runnable task) implements Notice {}
+
+  /** A message that was published under locks, in a pooled array. */
+  public record Message(PubSub.Kind kind, byte[] channel, ByteBuffer payload) implements Notice {}
+
+  /** About what a notice takes besides its texts. */
+  private static final int NOTICE_BYTES = 80;
+
+  private final WorkMemory work;
+  private final List<Notice> notices = new ArrayList<>();
+  private final Deque<DatabaseKey> ready = new ArrayDeque<>();
+
+  private long bytes;
+  private boolean hasDropped;
+
+  /** How many notices {@link #addFirst} has added. */
+  private int leading;
+
+  public PostCommandTasks(WorkMemory work) {
+    this.work = work;
+  }
+
+  public void add(Notice notice) {
+    notices.add(notice);
+    bytes +=
+        NOTICE_BYTES
+            + switch (notice) {
+              case Event event -> event.key.length + length(event.fields);
+              case Message message -> (long) message.channel.length + message.payload.capacity();
+              case AfterReplyTask unused -> 0;
+            };
+  }
+
+  /** Adds a task before all notices but the earlier ones of its kind. */
+  public void addFirst(Runnable task) {
+    notices.add(leading++, new AfterReplyTask(task));
+    bytes += NOTICE_BYTES;
+  }
+
+  static long length(List<byte[]> names) {
+    long sum = 0;
+    for (byte[] name : names) {
+      sum += name.length;
+    }
+    return sum;
+  }
+
+  /** Whether so much waits to be published that a script must stop, and events are dropped. */
+  public boolean isFull() {
+    return bytes > Heap.UNCHECKED_MAX && bytes > work.available();
+  }
+
+  /** Records that an event has been dropped; true for the first of its command. */
+  boolean recordDropped() {
+    boolean isFirst = !hasDropped;
+    hasDropped = true;
+    return isFirst;
+  }
+
+  /** Records that blocked clients may now be served from a key. */
+  public void addReady(DatabaseKey key) {
+    if (!ready.contains(key)) {
+      ready.add(key);
+    }
+  }
+
+  public boolean isEmpty() {
+    return notices.isEmpty() && ready.isEmpty() && !hasDropped;
+  }
+
+  /** Removes and returns all notices, in order. */
+  public List<Notice> takeNotices() {
+    hasDropped = false;
+    if (notices.isEmpty()) {
+      return List.of();
+    }
+    List<Notice> taken = List.copyOf(notices);
+    notices.clear();
+    leading = 0;
+    bytes = 0;
+    return taken;
+  }
+
+  /** Removes and returns the next ready key; null when there is none. */
+  public @Nullable DatabaseKey takeReady() {
+    return ready.poll();
+  }
+
+  /** Moves another worker's notes here; the other will not act on them. */
+  public void takeOver(PostCommandTasks other) {
+    notices.addAll(other.notices);
+    bytes += other.bytes;
+    other.ready.forEach(this::addReady);
+    other.clear();
+  }
+
+  public void clear() {
+    notices.clear();
+    leading = 0;
+    bytes = 0;
+    hasDropped = false;
+    ready.clear();
+  }
+}

@@ -1,0 +1,225 @@
+package io.hydrion.execution.change;
+
+import io.hydrion.execution.session.ClusterState;
+import io.hydrion.execution.session.DatabaseKey;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.WatchState.Watch;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.util.ByteKey;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which clients watch which keys. The watches of a shard's keys are guarded by that shard's lock,
+ * so a client learns of a change before EXEC can run.
+ */
+public final class Watches implements KeyListener {
+  /*
+   * It listens only while a key is watched. The first watch begins that under the lock of its key's
+   * shard, so the next thread to change the key sees it. The count has its own monitor, so that the
+   * end of the last watch cannot overtake the beginning of a new one.
+   */
+  private final Keyspace keyspace;
+  private final KeyListeners listeners;
+  private final List<Map<DatabaseKey, List<Watch>>> byShard = new ArrayList<>();
+  private volatile int keys;
+
+  public Watches(Keyspace keyspace, KeyListeners listeners) {
+    this.keyspace = keyspace;
+    this.listeners = listeners;
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      byShard.add(new HashMap<>());
+    }
+  }
+
+  private synchronized void count(int delta) {
+    boolean any = keys > 0;
+    keys += delta;
+    if (!any && keys > 0) {
+      listeners.add(this);
+    } else if (any && keys == 0) {
+      listeners.remove(this);
+    }
+  }
+
+  /** How many distinct keys are watched, read without locks. */
+  public int distinctKeys() {
+    int sum = 0;
+    for (Map<DatabaseKey, List<Watch>> map : byShard) {
+      sum += map.size();
+    }
+    return sum;
+  }
+
+  /** Makes a client watch a key; the lock of its shard is held. */
+  public void watch(Session session, int database, Entry entry, long nowMillis) {
+    DatabaseKey key = new DatabaseKey(database, new ByteKey(entry.copyKey()));
+    List<Watch> watches = map(entry).computeIfAbsent(key, k -> new ArrayList<>(1));
+    for (Watch other : watches) {
+      if (other.session == session) {
+        return;
+      }
+    }
+    Watch watch = new Watch(session, key, isExpired(partition(entry, database), entry, nowMillis));
+    watches.add(watch);
+    session.watched().watches.add(watch);
+    session.countName(key.key(), true);
+    session.watched().watchedCount = session.watched().watches.size();
+    count(1);
+  }
+
+  private Map<DatabaseKey, List<Watch>> map(Entry entry) {
+    return byShard.get(keyspace.shardIndexOfSlot(entry.slot()));
+  }
+
+  private @Nullable Partition partition(Entry entry, int database) {
+    return keyspace.shardOfSlot(entry.slot()).partition(database);
+  }
+
+  private enum State {
+    MISSING,
+    EXPIRED,
+    LIVE
+  }
+
+  private static State stateOf(@Nullable Partition partition, Entry entry, long nowMillis) {
+    Entry found = partition == null ? null : partition.peek(entry);
+    if (found == null) {
+      return State.MISSING;
+    }
+    return found.expireAt() <= nowMillis ? State.EXPIRED : State.LIVE;
+  }
+
+  private static boolean isExpired(@Nullable Partition partition, Entry entry, long nowMillis) {
+    return stateOf(partition, entry, nowMillis) == State.EXPIRED;
+  }
+
+  private void point(Entry entry, DatabaseKey watched) {
+    byte[] key = watched.key().bytes();
+    entry.key(key, 0, key.length, keyspace.seed());
+  }
+
+  /** The shards of all keys that a client watches. */
+  public long shards(Session session) {
+    long set = 0;
+    Entry entry = new Entry();
+    for (Watch watch : session.watched().watches) {
+      point(entry, watch.key);
+      set |= 1L << keyspace.shardIndexOfSlot(entry.slot());
+    }
+    return set;
+  }
+
+  /**
+   * Whether one of a client's watched keys has expired since the watch began; the locks of all of
+   * them are held.
+   */
+  public boolean anyExpired(Session session, long nowMillis) {
+    Entry entry = new Entry();
+    for (Watch watch : session.watched().watches) {
+      if (!watch.expired) {
+        point(entry, watch.key);
+        if (isExpired(partition(entry, watch.key.database()), entry, nowMillis)) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Removes all watches of a client. Takes the shards' locks one by one: the caller holds all of
+   * them or none.
+   */
+  public void unwatchAll(Session session) {
+    if (session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding) {
+      forwarding.unwatch();
+    }
+    int count = session.watched().watches.size();
+    if (count > 0) {
+      Entry entry = new Entry();
+      for (Watch watch : session.watched().watches) {
+        session.countName(watch.key.key(), false);
+        point(entry, watch.key);
+        Shard shard = keyspace.shardOfSlot(entry.slot());
+        shard.lock();
+        try {
+          List<Watch> watches = map(entry).get(watch.key);
+          if (watches != null && watches.remove(watch) && watches.isEmpty()) {
+            map(entry).remove(watch.key);
+          }
+        } finally {
+          shard.unlock();
+        }
+      }
+      session.watched().watches.clear();
+      session.watched().watchedCount = 0;
+      count(-count);
+    }
+    session.watched().setDirty(false);
+  }
+
+  @Override
+  public void keyChanged(KeyChange change, ChangeOrigin origin) {
+    Map<DatabaseKey, List<Watch>> map = byShard.get(change.shard().index());
+    if (map.isEmpty() || change.reason() == KeyChange.Reason.METADATA) {
+      return;
+    }
+    for (Watch watch :
+        map.getOrDefault(new DatabaseKey(change.database(), change.key()), List.of())) {
+      if (change.reason() == KeyChange.Reason.EXPIRY && watch.expired) {
+        watch.expired = false; // it was already missing when the watch began
+      } else {
+        watch.session.watched().setDirty(true);
+      }
+    }
+  }
+
+  /** Marks the watchers whose key exists unexpired before or after. */
+  @Override
+  public void partitionReplaced(
+      int shard,
+      int database,
+      @Nullable Partition before,
+      @Nullable Partition after,
+      ChangeOrigin origin) {
+    Entry entry = new Entry();
+    byShard
+        .get(shard)
+        .forEach(
+            (watched, watches) -> {
+              if (watched.database() == database) {
+                point(entry, watched);
+                replaced(watches, before, after, entry, origin.nowMillis());
+              }
+            });
+  }
+
+  private static void replaced(
+      List<Watch> watches,
+      @Nullable Partition before,
+      @Nullable Partition after,
+      Entry entry,
+      long nowMillis) {
+    try {
+      boolean was = stateOf(before, entry, nowMillis) != State.MISSING;
+      State is = stateOf(after, entry, nowMillis);
+      for (Watch watch : watches) {
+        if (is == State.LIVE || (was && !watch.expired)) {
+          watch.session.watched().setDirty(true);
+        } else {
+          watch.expired = is == State.EXPIRED;
+        }
+      }
+    } catch (TierException e) { // a flush must not fail half-way
+      watches.forEach(watch -> watch.session.watched().setDirty(true));
+    }
+  }
+}

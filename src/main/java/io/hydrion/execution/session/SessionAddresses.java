@@ -1,0 +1,27 @@
+package io.hydrion.execution.session;
+
+import io.hydrion.util.io.Addresses;
+import io.netty.channel.Channel;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.nio.file.Path;
+
+/** The two addresses of a connection, as CLIENT LIST shows them. */
+public record SessionAddresses(String remote, String local, boolean isLoopback, boolean isUnix) {
+  /** Those of a client without a socket. */
+  public static final SessionAddresses NONE = new SessionAddresses("?:0", "?:0", true, false);
+
+  /** Those of a connection to the Unix socket at this path. */
+  public static SessionAddresses unix(Path path) {
+    return new SessionAddresses(path + ":0", path + ":0", true, true);
+  }
+
+  /** Those of a TCP connection. */
+  public static SessionAddresses of(Channel channel) {
+    SocketAddress remote = channel.remoteAddress();
+    SocketAddress local = channel.localAddress();
+    boolean loopback =
+        remote instanceof InetSocketAddress inet && inet.getAddress().isLoopbackAddress();
+    return new SessionAddresses(Addresses.text(remote), Addresses.text(local), loopback, false);
+  }
+}

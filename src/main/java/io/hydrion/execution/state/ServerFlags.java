@@ -1,0 +1,302 @@
+package io.hydrion.execution.state;
+
+import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.COMMANDLOG_REPLY_LARGER_THAN;
+import static io.hydrion.config.Directives.COMMANDLOG_REQUEST_LARGER_THAN;
+import static io.hydrion.config.Directives.IMPORT_MODE;
+import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
+import static io.hydrion.config.Directives.LATENCY_TRACKING;
+import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC;
+import static io.hydrion.config.Directives.NOTIFY_KEYSPACE_EVENTS;
+import static io.hydrion.config.Directives.SLOWLOG_LOG_SLOWER_THAN;
+
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.session.Session;
+import io.hydrion.protocol.Errors;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the settings and the server's state require of every command, in fields that are quick to
+ * read: they are recomputed when a setting or the state changes, not by each command. Thread-safe.
+ */
+public final class ServerFlags {
+  /** Bits of {@link #restrictions}: why commands have to go through all checks. */
+  public static final int PAUSED = 1 << 16;
+
+  public static final int MONITORED = 1 << 17;
+
+  /** Fewer replicas are connected than min-replicas-to-write demands. */
+  public static final int LACKS_REPLICAS = 1 << 18;
+
+  /** The dataset is being loaded. */
+  public static final int LOADING = 1 << 19;
+
+  /** The last background save failed. */
+  public static final int CANNOT_SAVE = 1 << 20;
+
+  /** The append log cannot be written. */
+  public static final int CANNOT_LOG = 1 << 21;
+
+  /** Expired keys are kept: commands yet to be loaded may have run when these still existed. */
+  public static final int KEEPS_EXPIRED = 1 << 22;
+
+  /** A script has been running for too long: other commands are refused until it ends. */
+  public static final int BUSY = 1 << 23;
+
+  /** The server is a replica: its keys expire when its primary says so. */
+  public static final int REPLICA = 1 << 24;
+
+  /** The server is a replica that takes no writes from clients. */
+  public static final int READ_ONLY = 1 << 25;
+
+  /** The server is a replica that must not serve its data without its primary. */
+  public static final int STALE = 1 << 26;
+
+  /** Keys come from another server (import-mode), which decides when they expire. */
+  public static final int IMPORTING = 1 << 27;
+
+  /** Commands are charged to rate limits. */
+  public static final int RATE_LIMITED = 1 << 28;
+
+  /** What the time, and the request or reply, of a command in a run stay below. */
+  private static final long TIMED_IN_RUNS_MICROS = 1000;
+
+  private static final long TIMED_IN_RUNS_BYTES = 8192;
+
+  private final Settings settings;
+  private final Map<Integer, Supplier<@Nullable String>> writeErrors =
+      new ConcurrentSkipListMap<>();
+  private volatile BooleanSupplier awaitsRole = () -> false;
+  private volatile int restrictions;
+  private volatile int notifiedClasses;
+  private volatile String busyError = "";
+  private volatile boolean holdsReplies;
+  private volatile boolean holdsChanges;
+  private volatile boolean holdsAll;
+  private volatile boolean isHoldingForClients;
+  private volatile boolean tracksLatency;
+  private volatile boolean timesEachCommand;
+  private volatile boolean tracksKeys;
+  private volatile boolean skipsChecksums;
+  private volatile boolean areScriptChecksDisabled;
+
+  public ServerFlags(Settings settings) {
+    this.settings = settings;
+    refuseWrites(READ_ONLY, () -> Errors.READ_ONLY);
+  }
+
+  /** Computes everything now and after each change of a setting. */
+  public void listenToSettings() {
+    settings.addListener(this::updateNotifiedClasses, NOTIFY_KEYSPACE_EVENTS);
+    settings.addListener(() -> tracksLatency = settings.get(LATENCY_TRACKING), LATENCY_TRACKING);
+    settings.addListener(this::updateHolding, MIN_REPLICAS_SYNC, CLUSTER_ACKS);
+    settings.addListener(() -> restrict(IMPORTING, settings.get(IMPORT_MODE)), IMPORT_MODE);
+    settings.addListener(
+        this::updateTiming,
+        SLOWLOG_LOG_SLOWER_THAN,
+        COMMANDLOG_REQUEST_LARGER_THAN,
+        COMMANDLOG_REPLY_LARGER_THAN,
+        LATENCY_MONITOR_THRESHOLD);
+  }
+
+  /** The restrictions in force, as bits; 0: a plain command may run at once. */
+  public int restrictions() {
+    return restrictions;
+  }
+
+  /** Sets or clears a restriction. */
+  public synchronized void restrict(int bit, boolean on) {
+    restrictions = on ? restrictions | bit : restrictions & ~bit;
+    updateTiming();
+  }
+
+  /**
+   * Sets the error for writes while a restriction is in force.
+   *
+   * @param error supplies the error reply; null when writes are allowed all the same
+   */
+  public void refuseWrites(int bit, Supplier<@Nullable String> error) {
+    writeErrors.put(bit, error);
+  }
+
+  /** The error reply to other commands while a script has been running for too long. */
+  public String busyError() {
+    return busyError;
+  }
+
+  /** Refuses other commands with this error while a slow script runs; null: allows them again. */
+  public void setBusy(@Nullable String error) {
+    if (error != null) {
+      busyError = error;
+    }
+    restrict(BUSY, error != null);
+  }
+
+  /** The error reply to writes under the current restrictions; null when they are allowed. */
+  public @Nullable String writeError() {
+    return writeError(-1);
+  }
+
+  /** As {@link #writeError()}, for writes that free space on a full disk. */
+  public @Nullable String freeingError() {
+    return writeError(~(CANNOT_LOG | CANNOT_SAVE));
+  }
+
+  /** The error reply to writes because of the disk; null: none. */
+  public @Nullable String diskError() {
+    return writeError(CANNOT_LOG | CANNOT_SAVE);
+  }
+
+  private @Nullable String writeError(int among) {
+    for (Map.Entry<Integer, Supplier<@Nullable String>> entry : writeErrors.entrySet()) {
+      if ((restrictions & among & entry.getKey()) != 0) {
+        if (entry.getValue().get() instanceof String error) {
+          return error;
+        }
+      }
+    }
+    return null;
+  }
+
+  /**
+   * Whether expired keys are removed and others evicted. While clients are paused or keys are
+   * imported, expired keys are only hidden; during loading, commands may follow that ran when these
+   * keys existed, and on a replica always.
+   */
+  public boolean expiresKeys() {
+    return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == 0
+        && !awaitsRole.getAsBoolean();
+  }
+
+  /** Sets what tells that the server may still turn out to be a replica: no key expires then. */
+  public void setAwaitsRole(BooleanSupplier value) {
+    awaitsRole = value;
+  }
+
+  /** Whether the server is a replica to which clients may write. */
+  public boolean isWritableReplica() {
+    return (restrictions & (REPLICA | READ_ONLY)) == REPLICA;
+  }
+
+  /** Whether nothing but being a replica keeps keys from expiring. */
+  public boolean expiresLocalKeys() {
+    return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == REPLICA;
+  }
+
+  /** Whether import-mode is on. */
+  public boolean isImporting() {
+    return (restrictions & IMPORTING) != 0;
+  }
+
+  private synchronized void updateHolding() {
+    holdsChanges = settings.get(MIN_REPLICAS_SYNC) > 0;
+    holdsAll = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync");
+    holdsReplies = holdsChanges || holdsAll || isHoldingForClients;
+  }
+
+  /** Makes replies wait for replicas if their clients want that. */
+  public void holdForClients() {
+    isHoldingForClients = true;
+    updateHolding();
+  }
+
+  /** Whether any reply may have to wait for replicas. */
+  public boolean holdsReplies() {
+    return holdsReplies;
+  }
+
+  /** Whether a reply to a client has to wait for replicas. */
+  public boolean holds(Session session, boolean isChange) {
+    return ((isChange && holdsChanges) || needsAll(session))
+        && (restrictions & REPLICA) == 0
+        && !session.isPrimary();
+  }
+
+  /**
+   * Whether the client is told only what all replicas in sync have. This holds for what it reads,
+   * too: otherwise it could see a change that is lost later.
+   */
+  public boolean needsAll(Session session) {
+    return switch (session.cluster().acks()) {
+      case DEFAULT -> holdsAll;
+      case ASYNC -> false;
+      case IN_SYNC -> true;
+    };
+  }
+
+  /** The classes of keyspace events that are published. */
+  public int notifiedClasses() {
+    return notifiedClasses;
+  }
+
+  /** Whether the names of changed hash fields are published. */
+  public boolean notifiesFields() {
+    int classes = notifiedClasses;
+    return (classes & KeyspaceEvents.HASH) != 0 && (classes & KeyspaceEvents.SUBKEYS) != 0;
+  }
+
+  private synchronized void updateNotifiedClasses() {
+    int events = settings.get(NOTIFY_KEYSPACE_EVENTS);
+    int ways = KeyspaceEvents.KEYSPACE | KeyspaceEvents.KEYEVENT | KeyspaceEvents.SUBKEYS;
+    notifiedClasses = (events & ways) != 0 ? events : 0;
+  }
+
+  /**
+   * Whether each command is timed alone: a client monitors, hot keys are tracked, or the threshold
+   * of a command log or the latency monitor is below what the commands of a run may reach.
+   */
+  public boolean timesEachCommand() {
+    return timesEachCommand;
+  }
+
+  private synchronized void updateTiming() {
+    timesEachCommand =
+        logsBelow(SLOWLOG_LOG_SLOWER_THAN, TIMED_IN_RUNS_MICROS)
+            || logsBelow(COMMANDLOG_REQUEST_LARGER_THAN, TIMED_IN_RUNS_BYTES)
+            || logsBelow(COMMANDLOG_REPLY_LARGER_THAN, TIMED_IN_RUNS_BYTES)
+            || settings.get(LATENCY_MONITOR_THRESHOLD) > 0
+            || tracksKeys
+            || (restrictions & MONITORED) != 0;
+  }
+
+  /** Sets whether the cost of each key is tracked. */
+  public synchronized void setTracksKeys(boolean value) {
+    tracksKeys = value;
+    updateTiming();
+  }
+
+  private boolean logsBelow(Directive<Long> threshold, long figure) {
+    long least = settings.get(threshold);
+    return least >= 0 && least < figure;
+  }
+
+  /** Whether latency histograms are kept. */
+  public boolean tracksLatency() {
+    return tracksLatency;
+  }
+
+  /** Whether RESTORE accepts payloads with a wrong checksum, for tests. */
+  public boolean skipsChecksums() {
+    return skipsChecksums;
+  }
+
+  /** Whether scripts may run commands that are not for them, for tests. */
+  public boolean areScriptChecksDisabled() {
+    return areScriptChecksDisabled;
+  }
+
+  public void setScriptChecksDisabled(boolean value) {
+    areScriptChecksDisabled = value;
+  }
+
+  public void setSkipsChecksums(boolean value) {
+    skipsChecksums = value;
+  }
+}

@@ -1,0 +1,83 @@
+package io.hydrion.module.event.tool;
+
+import io.hydrion.cli.client.RespConnection;
+import io.hydrion.cli.client.TlsOptions;
+import io.hydrion.module.event.NewEvent;
+import io.hydrion.module.event.Selection;
+import io.hydrion.module.event.client.EventClient;
+import io.hydrion.module.event.store.EventStore;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/** A client that waits for each reply, with one stream of events that it fills and reads. */
+interface StressClient extends AutoCloseable {
+  /** How many events are read at once. */
+  int PAGE = 100;
+
+  /** Appends an event with a previously unused id. */
+  void append(String id, byte[] data) throws IOException;
+
+  /** Reads the first events. */
+  void read() throws IOException;
+
+  /** Deletes the stream. */
+  void delete() throws IOException;
+
+  @Override
+  void close() throws IOException;
+
+  /**
+   * A client for HTTP or gRPC.
+   *
+   * @param shared belongs to all clients, and stays open
+   */
+  record Remote(EventClient shared, String stream) implements StressClient {
+    @Override
+    public void append(String id, byte[] data) {
+      shared.append(stream, new NewEvent(id, "stress", data), EventStore.ANY_VERSION).join();
+    }
+
+    @Override
+    public void read() {
+      shared.read(Selection.stream(stream, 0), PAGE).join();
+    }
+
+    @Override
+    public void delete() {
+      shared.delete(stream, EventStore.ANY_VERSION).join();
+    }
+
+    @Override
+    public void close() {}
+  }
+
+  /** A client for RESP, with a connection of its own. */
+  record Resp(RespConnection connection, String stream) implements StressClient {
+    private static final int TIMEOUT_MILLIS = 60_000;
+
+    Resp(String host, int port, TlsOptions tls, @Nullable String password, String stream)
+        throws IOException {
+      this(RespConnection.open(tls.network(), host, port, null, password, TIMEOUT_MILLIS), stream);
+    }
+
+    @Override
+    public void append(String id, byte[] data) throws IOException {
+      connection.call("EVENT.APPEND", stream, data, "ID", id);
+    }
+
+    @Override
+    public void read() throws IOException {
+      connection.call("EVENT.READ", stream, "COUNT", PAGE);
+    }
+
+    @Override
+    public void delete() throws IOException {
+      connection.call("EVENT.DELETE", stream);
+    }
+
+    @Override
+    public void close() {
+      connection.close();
+    }
+  }
+}

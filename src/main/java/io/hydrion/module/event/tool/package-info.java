@@ -1,0 +1,5 @@
+/** The tool {@code hydrion stress}. Each of its clients has a thread of its own. */
+@NullMarked
+package io.hydrion.module.event.tool;
+
+import org.jspecify.annotations.NullMarked;

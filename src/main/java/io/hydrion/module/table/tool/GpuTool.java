@@ -1,0 +1,33 @@
+package io.hydrion.module.table.tool;
+
+import io.hydrion.cli.client.Tool;
+import io.hydrion.module.table.gpu.SelfTest;
+import java.io.PrintStream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Runs the self-test of the GPU without a server. */
+@Command(
+    name = "gpu",
+    description =
+        "check: compares each kernel on this machine's GPU with the CPU, as a server does before it"
+            + " uses the GPU. The exit status is 0 if it passes.")
+public final class GpuTool extends Tool {
+  @Parameters(paramLabel = "check")
+  private String task = "";
+
+  public GpuTool(PrintStream out) {
+    super(out);
+  }
+
+  @Override
+  protected @Nullable String validate() {
+    return task.equals("check") ? null : "no task " + task;
+  }
+
+  @Override
+  protected int run() {
+    return SelfTest.check(line -> out.print(line + "\n")) ? 0 : 1;
+  }
+}

@@ -1,0 +1,168 @@
+package io.hydrion.module.table.tool;
+
+import io.hydrion.cli.client.ConnectionOptions;
+import io.hydrion.cli.client.ShellSession;
+import io.hydrion.cli.client.Tool;
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.format.LoadOptions;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Printable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.GZIPInputStream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Loads a file of any size into a table. */
+@Command(
+    name = "table",
+    sortOptions = false,
+    description = {
+      "Loads a CSV, Parquet or Arrow file of any size into a table.",
+      "What the options leave open is inferred from the whole file."
+    })
+public final class TableTool extends Tool {
+  private enum Action {
+    LOAD
+  }
+
+  @Parameters(index = "0", paramLabel = "load", description = "the action")
+  @SuppressWarnings({"UnusedVariable", "FieldCanBeLocal"}) // there is no other
+  private Action action = Action.LOAD;
+
+  @Parameters(index = "1", paramLabel = "FILE", description = "- for standard input")
+  private Path file = Path.of("-");
+
+  @Parameters(
+      index = "2",
+      arity = "0..1",
+      paramLabel = "KEY",
+      description = "default: the file's name without its extension")
+  private @Nullable String key;
+
+  @Option(names = "--replace", description = "replace the rows of an existing table")
+  private boolean replaces;
+
+  @Option(names = "--append", description = "add to the rows of an existing table")
+  private boolean appends;
+
+  @Option(names = "--format", description = "csv, parquet or arrow")
+  private LoadOptions.@Nullable Format format;
+
+  @Option(names = "--delimiter", description = "a character, or tab")
+  private @Nullable String delimiter;
+
+  @Option(names = "--quote", description = "a character, or none; default: \"")
+  private @Nullable String quote;
+
+  @Option(names = "--header", negatable = true, description = "the first line has the names")
+  private @Nullable Boolean hasHeader;
+
+  @Option(names = "--skip", paramLabel = "LINES", description = "lines before the table")
+  private long skippedLines;
+
+  @Option(names = "--null", paramLabel = "TEXT", description = "a text that means NULL")
+  private List<String> nulls = new ArrayList<>();
+
+  @Option(names = "--date-format", paramLabel = "PATTERN", description = "such as %%d/%%m/%%Y")
+  private @Nullable String dateFormat;
+
+  @Option(names = "--type", paramLabel = "COLUMN=TYPE", description = "such as zip=TEXT")
+  private Map<String, String> types = new LinkedHashMap<>();
+
+  @Option(names = "-n", description = "a database's number or a store's name")
+  private String database = "0";
+
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
+
+  private final PrintStream err;
+  private final InputStream in;
+
+  public TableTool(PrintStream out, PrintStream err, InputStream in) {
+    super(out);
+    this.err = err;
+    this.in = in;
+  }
+
+  private boolean isStandardInput() {
+    return file.toString().equals("-");
+  }
+
+  @Override
+  protected @Nullable String validate() {
+    if (replaces && appends) {
+      return "--replace and --append exclude each other";
+    }
+    return key == null && isStandardInput() ? "standard input needs a KEY" : server.validate();
+  }
+
+  @Override
+  protected int run() {
+    String name =
+        key != null
+            ? key
+            : String.valueOf(file.getFileName()).replaceFirst("(?<=.)\\.[^.]*(\\.gz)?$", "");
+    TableUpload.Mode mode =
+        replaces
+            ? TableUpload.Mode.REPLACE
+            : appends ? TableUpload.Mode.APPEND : TableUpload.Mode.CREATE;
+    try (ShellSession session = server.open(database);
+        FileChannel channel = open()) {
+      Map<String, Type> parsed = new LinkedHashMap<>();
+      types.forEach((column, type) -> parsed.put(column, Type.parse(type)));
+      LoadOptions options =
+          new LoadOptions(
+              format, delimiter, quote, hasHeader, skippedLines, nulls, dateFormat, parsed);
+      TableUpload upload = new TableUpload(session, name, channel, err);
+      for (Column column : upload.run(options, mode).columns()) {
+        out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
+      }
+      out.println(upload.rows() + " rows loaded into " + name);
+      return 0;
+    } catch (IOException e) {
+      err.println(OsErrors.textWithFile(e));
+    } catch (TableException e) {
+      err.println(Printable.line(String.valueOf(e.getMessage())));
+    }
+    return 1;
+  }
+
+  /** A file is read twice, so a pipe or a gzip file is first copied to a temporary one. */
+  private FileChannel open() throws IOException {
+    boolean isGzip = file.toString().endsWith(".gz");
+    if (!isStandardInput() && !isGzip && Files.isRegularFile(file)) {
+      return FileChannel.open(file);
+    }
+    try (InputStream raw = isStandardInput() ? in : Files.newInputStream(file);
+        InputStream pipe = isGzip ? new GZIPInputStream(raw) : raw) {
+      FileChannel copy =
+          FileChannel.open(
+              Files.createTempFile("hydrion-table", null),
+              StandardOpenOption.READ,
+              StandardOpenOption.WRITE,
+              StandardOpenOption.DELETE_ON_CLOSE);
+      try {
+        pipe.transferTo(Channels.newOutputStream(copy));
+      } catch (IOException e) {
+        copy.close();
+        throw e;
+      }
+      return copy;
+    }
+  }
+}

@@ -1,0 +1,688 @@
+package io.hydrion.server.resp;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.session.ClientOutput;
+import io.hydrion.execution.session.OutputBufferLimiter;
+import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.execution.session.Session;
+import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.memory.OwnedBytes;
+import io.hydrion.memory.Span;
+import io.hydrion.protocol.ReplySink;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.replication.ReplicaAckTracker;
+import io.hydrion.server.Backend;
+import io.hydrion.server.resp.MessageQueue.Message;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.buffer.UnpooledHeapByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.EventLoop;
+import io.netty.channel.unix.UnixChannel;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** The sending side of a {@link Connection}. It belongs to its loop, except as a ClientOutput. */
+final class ConnectionOutput implements ClientOutput, ReplySink {
+  /*
+   * Messages from other threads (publish, monitor, a served blocking command) are queued and
+   * written by the connection's own loop, so that they never split a reply. A large one that
+   * other subscribers share stays in the queue, and is copied only as fast as the socket takes it.
+   * Whatever bypasses the queue calls writeMessages first, which copies the rest.
+   *
+   * Replies to writes are held until the append log has the changes, and so are all later replies,
+   * which must stay in order; commands keep running until HELD_MAX bytes of replies are held.
+   *
+   * Replies that wait for replicas do so in the ReplyQueue, because they may still become errors.
+   */
+  private static final Logger LOG = LogManager.getLogger(Connection.class);
+
+  /** A large value is sent in pieces of this size, which stay in the processor's cache. */
+  private static final int PIECE_BYTES = 256 * 1024;
+
+  /** What a piece takes that refers to a stored value. */
+  private static final int PIECE_OVERHEAD = 256;
+
+  /** Short messages are sent in buffers of up to this size. */
+  private static final int BATCH_BYTES = 16 * 1024;
+
+  /** Up to this size, replies waiting for the end of the current read are not counted. */
+  private static final int UNCOUNTED_MAX = 64 * 1024;
+
+  /** A client's commands do not run while this many bytes of its replies wait for the log. */
+  private static final int HELD_MAX = 1024 * 1024;
+
+  /** A client's turn ends once it has produced this many bytes of replies. */
+  private static final int TURN_REPLIES_MAX = 1024 * 1024;
+
+  private final Backend backend;
+  private final LoopContext loop;
+  private final Channel channel;
+  private final Connection connection;
+  private final Session session;
+  private long turnReplies;
+  private final MessageQueue messages = new MessageQueue();
+
+  private final AtomicBoolean scheduled = new AtomicBoolean();
+
+  /** The part of the unsent replies that lies in the store, and costs nothing while it does. */
+  private final AtomicLong sharedBytes = new AtomicLong();
+
+  /** The log position that unsent replies wait for; 0: none. */
+  private long awaited;
+
+  /** How many tasks of {@link #flushAfter} have not ended, and whether a flush waits for them. */
+  private final AtomicInteger awaitedTasks = new AtomicInteger();
+
+  private boolean isFlushDeferred;
+
+  /** The client gets this server's changes, among which there is no place for replies. */
+  private boolean isReplica;
+
+  private final OutputBufferLimiter outputGuard;
+
+  /**
+   * Replies among which some are still to come from other nodes, or wait for replicas; null: there
+   * never were any.
+   */
+  private volatile @Nullable ReplyQueue order;
+
+  /** See {@link #whenDrained}. */
+  private @Nullable Runnable onDrained;
+
+  /** Also creates the client's session. */
+  ConnectionOutput(
+      Backend backend,
+      LoopContext loop,
+      Channel channel,
+      SessionAddresses addresses,
+      Connection connection) {
+    this.backend = backend;
+    this.loop = loop;
+    this.channel = channel;
+    this.connection = connection;
+    ServerContext context = backend.context();
+    session = new Session(context.sessions().nextId(), this, addresses, context.clock().millis());
+    outputGuard =
+        new OutputBufferLimiter(session, context.sessions(), backend.settings(), context.clock());
+  }
+
+  Session session() {
+    return session;
+  }
+
+  @Override
+  public boolean isEncrypted() {
+    return connection.isEncrypted();
+  }
+
+  /** Precedes each run of the client's commands. */
+  void beginTurn() {
+    turnReplies = 0;
+    isReplica = session.peer() == Session.Peer.REPLICA;
+  }
+
+  /** Whether the last turn has ended for the size of its replies. */
+  boolean isTurnFull() {
+    return turnReplies >= TURN_REPLIES_MAX;
+  }
+
+  /** Whether too many replies wait for the log, for replicas, or for another node to read them. */
+  boolean isCongested() {
+    ReplyQueue waiting = order;
+    boolean waits = isHeld() || (waiting != null && waiting.isHeld());
+    return (waits && (pendingBytes() > HELD_MAX || (waiting != null && waiting.isFull())))
+        || isBackedUp();
+  }
+
+  /** Goes on with what has waited for the socket. */
+  void onWritable() {
+    if (messages.peek() != null) {
+      scheduleMessages();
+    }
+    if (onDrained instanceof Runnable task) {
+      onDrained = null;
+      execute(task);
+    }
+  }
+
+  /** Drops all that is unsent, once the channel has closed. */
+  void clear() {
+    writeMessages();
+    if (order != null) {
+      order.clear();
+    }
+  }
+
+  /** Takes replies while more are being written. */
+  @Override
+  public void take(byte[] bytes, int length) {
+    write(bytes, length);
+    countReplies(length);
+  }
+
+  /** Declines when the reply may still have to be replaced by an error. */
+  @Override
+  public boolean takeWith(byte[] bytes, int length, ByteBuffer value, @Nullable Span span) {
+    if (!loop.worker.mayReplyDirectly() || isReplica || isExpecting()) {
+      return false;
+    }
+    write(bytes, length);
+    int valueLength = value.remaining();
+    boolean isShared = span != null && SpanByteBuf.canWrap(span);
+    for (int done = 0; done < valueLength && !session.isCutOff(); done += PIECE_BYTES) {
+      ByteBuffer range = value.slice(done, Math.min(PIECE_BYTES, valueLength - done));
+      ByteBuf piece =
+          span != null && isShared
+              ? share(span, range)
+              : channel.alloc().directBuffer(range.remaining()).writeBytes(range);
+      if ((!isShared && done + PIECE_BYTES < valueLength) || isExpecting()) {
+        write(piece, channel.voidPromise());
+      } else { // checked and sent together with the line end that follows
+        enqueue(piece, channel.voidPromise());
+      }
+    }
+    countReplies((long) length + valueLength);
+    return true;
+  }
+
+  private ByteBuf share(Span span, ByteBuffer range) {
+    long bytes = range.remaining() - PIECE_OVERHEAD;
+    sharedBytes.addAndGet(bytes);
+    return new SpanByteBuf(span, range, () -> sharedBytes.addAndGet(-bytes));
+  }
+
+  private void countReplies(long bytes) {
+    turnReplies += bytes;
+    if (isTurnFull()) {
+      loop.worker.endTurn();
+    }
+  }
+
+  void write(byte[] bytes, int length) {
+    if (session.isCutOff()) {
+      return;
+    }
+    if (isReplica) {
+      refuseReply(Bytes.copy(bytes, 0, length));
+      return;
+    }
+    awaited = Math.max(awaited, loop.worker.effects().takePosition());
+    ByteBuf buffer = channel.alloc().directBuffer(length);
+    buffer.writeBytes(bytes, 0, length);
+    write(buffer, channel.voidPromise(), loop.worker.takePendingReplies());
+  }
+
+  private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies pending) {
+    if (pending == null || confirmations().isConfirmed(pending)) {
+      write(buffer, promise);
+    } else {
+      order().hold(buffer, promise, pending);
+      checkOutput(pendingBytes());
+    }
+  }
+
+  /** Closes the connection of a replica that has sent a command with a reply. */
+  private void refuseReply(byte[] reply) {
+    CommandSpec command = loop.worker.running();
+    String name = command == null ? "?" : command.fullName();
+    if (reply[0] == '-') {
+      LOG.warn(
+          "== CRITICAL == This master is sending an error to its replica: '{}' after processing the"
+              + " command '{}'",
+          Printable.withoutQuotes(Bytes.string(reply).strip()),
+          name);
+    }
+    LOG.warn(
+        "Replica generated a reply to command '{}', disconnecting it: addr={}",
+        name,
+        session.address());
+    dropHeld();
+  }
+
+  private ReplicaAckTracker confirmations() {
+    return backend.replication().ackTracker();
+  }
+
+  private ReplyQueue order() {
+    ReplyQueue current = order;
+    if (current == null) {
+      current = new ReplyQueue();
+      order = current;
+    }
+    return current;
+  }
+
+  /** Asks replicas to confirm what the latest replies tell of. */
+  private void awaitReplicas() {
+    PendingReplies newest = order == null ? null : order.takeHeld();
+    if (newest != null) {
+      confirmations()
+          .await(newest, isConfirmed -> execute(() -> confirm(newest.offset(), isConfirmed)));
+    }
+  }
+
+  private void confirm(long offset, boolean isConfirmed) {
+    if (order instanceof ReplyQueue current && channel.isActive()) {
+      if (current.confirm(offset, isConfirmed, this::writeNow)) {
+        loop.sendLater(this, channel.eventLoop());
+        connection.resumeStalled();
+      } else {
+        dropHeld();
+      }
+    }
+  }
+
+  /** What is told when a message has been sent. */
+  private ChannelPromise promise(@Nullable Runnable sent) {
+    return sent == null
+        ? channel.voidPromise()
+        : channel
+            .newPromise()
+            .addListener(
+                done -> {
+                  if (done.isSuccess()) {
+                    sent.run();
+                  }
+                });
+  }
+
+  private void write(ByteBuf buffer, ChannelPromise promise) {
+    if (order != null && !order.isEmpty()) {
+      order.add(buffer, promise);
+      checkOutput(pendingBytes());
+    } else {
+      writeNow(buffer, promise);
+    }
+  }
+
+  private void enqueue(ByteBuf buffer, ChannelPromise promise) {
+    loop.worker.stats().netOutputBytes += buffer.readableBytes();
+    channel.write(buffer, promise);
+  }
+
+  private void writeNow(ByteBuf buffer, ChannelPromise promise) {
+    enqueue(buffer, promise);
+    long waiting = pendingBytes();
+    checkOutput(waiting);
+    if (waiting > UNCOUNTED_MAX) {
+      if (outputGuard.limit().hardBytes() == 0) {
+        flush();
+      } else { // nothing is sent before it is known whether all of it may be
+        backend.context().clientMemory().update(session);
+      }
+      loop.closeOrdered();
+    }
+  }
+
+  @Override
+  public @Nullable Slot reserve() {
+    ReplyQueue current = order();
+    if (current.isFull()) {
+      return null;
+    }
+    loop.worker.out().drain(); // earlier replies come first
+    ReplyQueue.Item item = current.reserve(channel.voidPromise());
+    return reply -> {
+      if (channel.eventLoop().inEventLoop()) {
+        fill(item, reply);
+      } else {
+        execute(() -> fill(item, reply));
+      }
+    };
+  }
+
+  /** Sends a reply that has come from another node, and those that had to wait for it. */
+  private void fill(ReplyQueue.Item item, OwnedBytes reply) {
+    if (order instanceof ReplyQueue current && channel.isActive()) {
+      current.fill(item, wrap(reply), this::writeNow);
+      loop.sendLater(this, channel.eventLoop());
+      if (current.isEmpty()) {
+        connection.closeIfEnded();
+      }
+    }
+  }
+
+  /** Whether replies are still to come from other nodes, or wait for replicas. */
+  boolean isExpecting() {
+    return order != null && !order.isEmpty();
+  }
+
+  /** Closes the connection once the replies written so far have been sent. */
+  void finish() {
+    if (session.isCutOff()) {
+      channel.close();
+      return;
+    }
+    write(Unpooled.EMPTY_BUFFER, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
+    flush();
+  }
+
+  /**
+   * Sends the written replies, or holds them until the log has the changes that they acknowledge.
+   */
+  void flush() {
+    if (session.isCutOff()) {
+      return; // it is about to be closed, and gets nothing more
+    }
+    if (order != null && order.isHeld()) {
+      awaitReplicas();
+      boolean unused = connection.stall();
+    }
+    if (awaited != 0 && loop.isAcknowledged(this, awaited, channel.eventLoop())) {
+      awaited = 0;
+    }
+    isFlushDeferred = awaitedTasks.get() > 0;
+    if (!isHeld()) {
+      channel.flush();
+      loop.worker.stats().writes++;
+      if (isBackedUp()) {
+        boolean unused = connection.stall();
+      }
+    } else {
+      boolean unused = connection.stall();
+    }
+    backend.context().clientMemory().update(session);
+  }
+
+  @Override
+  public void flushAfter(CompletionStage<?> task) {
+    // Another node sends only so much before it needs its replies.
+    boolean mayWait = !isFlushDeferred || session.peer() == Session.Peer.NODE;
+    if (mayWait && !task.toCompletableFuture().isDone()) {
+      awaitedTasks.incrementAndGet();
+      task.thenRun(
+          () -> {
+            if (awaitedTasks.decrementAndGet() == 0) {
+              execute(this::flushHeld);
+            }
+          });
+    }
+  }
+
+  /** Whether {@link #flush} has held the latest replies. */
+  boolean isHeld() {
+    return awaited != 0 || isFlushDeferred;
+  }
+
+  /** Sends held replies, and resumes what had to wait for that. */
+  void flushHeld() {
+    flush();
+    if (!isHeld()) {
+      connection.resumeStalled();
+    }
+  }
+
+  /** Closes the connection without sending held replies: their changes may be lost. */
+  void dropHeld() {
+    session.cutOff();
+    channel.close();
+  }
+
+  @Override
+  public void whenDrained(Runnable task) {
+    if (channel.isWritable()) {
+      execute(task); // after the messages that are still to be written
+    } else {
+      onDrained = task;
+    }
+  }
+
+  /** Closes a client that does not read its replies, by the limits of its class. */
+  void checkOutput() {
+    checkOutput(pendingBytes());
+  }
+
+  private void checkOutput(long bytes) {
+    if (channel.isActive() && outputGuard.cutsOff(bytes)) {
+      channel.eventLoop().execute(channel::close);
+    }
+  }
+
+  @Override
+  public void send(byte[] bytes) {
+    send(bytes, () -> true);
+  }
+
+  @Override
+  public boolean takesPooled() {
+    return true;
+  }
+
+  @Override
+  public boolean takesPushes() {
+    return true;
+  }
+
+  @Override
+  public void sendNow(byte[] bytes) {
+    writeMessages();
+    if (channel.isActive() && !session.isCutOff()) {
+      write(Unpooled.wrappedBuffer(bytes), channel.voidPromise());
+      flush();
+    }
+  }
+
+  @Override
+  public void sendFullSync(byte[] bytes, int length) {
+    if (!channel.eventLoop().inEventLoop()) {
+      ClientOutput.super.sendFullSync(bytes, length);
+      return;
+    }
+    writeMessages();
+    if (channel.isActive() && !session.isCutOff()) {
+      write(
+          channel.alloc().directBuffer(length).writeBytes(bytes, 0, length), channel.voidPromise());
+      loop.sendLater(this, channel.eventLoop());
+    }
+  }
+
+  @Override
+  public void send(byte[] bytes, BooleanSupplier wanted) {
+    send(OwnedBytes.wrap(bytes), wanted);
+  }
+
+  @Override
+  public void send(OwnedBytes bytes, BooleanSupplier wanted) {
+    send(new Message(bytes, wanted, 0, null, null));
+  }
+
+  @Override
+  public void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
+    send(new Message(OwnedBytes.wrap(bytes), wanted, 0, null, sent));
+  }
+
+  @Override
+  public void reply(OwnedBytes bytes, long position, @Nullable PendingReplies pending) {
+    send(new Message(bytes, () -> true, position, pending, null));
+  }
+
+  private void send(Message message) {
+    if (session.isCutOff()) {
+      message.bytes().release();
+      return;
+    }
+    messages.add(message);
+    scheduleMessages();
+  }
+
+  private void scheduleMessages() {
+    if (scheduled.compareAndSet(false, true)) {
+      execute(this::sendMessages);
+    }
+  }
+
+  private void sendMessages() {
+    scheduled.set(false);
+    writeMessages(true);
+    flush();
+  }
+
+  void writeMessages() {
+    writeMessages(false);
+  }
+
+  /**
+   * Writes the messages that have come so far. Those that come meanwhile have their own turn, or a
+   * fast publisher would keep the loop here. Short ones share a buffer.
+   *
+   * @param mayWait whether a shared one may wait for the socket
+   */
+  private void writeMessages(boolean mayWait) {
+    ByteBuf batch = null;
+    long left = messages.bytes();
+    // A write may run listeners that come here too, so each one is followed by a new peek.
+    for (Message message; left >= 0 && (message = messages.peek()) != null; ) {
+      int length = message.bytes().length();
+      int written = messages.offset();
+      if (!channel.isActive()
+          || session.isCutOff()
+          || (written == 0 && !message.wanted().getAsBoolean())) {
+        left -= length;
+        messages.remove().release();
+        continue;
+      }
+      awaited = Math.max(awaited, message.position());
+      boolean isPlain = message.sent() == null && message.pendingReplies() == null;
+      if (batch != null && (!isPlain || length > batch.writableBytes())) {
+        write(batch, channel.voidPromise());
+        batch = null;
+        continue;
+      }
+      if (mayWait && batch == null && !isExpecting() && message.bytes().owners() > 1) {
+        if (!channel.isWritable() && !messages.isLong()) {
+          checkOutput();
+          flush(); // one piece for each round of the loop would let publishers outrun it
+          if (channel.isWritable()) {
+            continue;
+          }
+          return;
+        } else if (channel.isWritable()
+            && messages.takePiece(channel.alloc()) instanceof ByteBuf piece) {
+          write(piece, channel.voidPromise());
+          continue;
+        }
+      }
+      left -= length;
+      if (batch == null && isPlain && left > 0 && length < BATCH_BYTES / 2) {
+        batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
+      }
+      OwnedBytes bytes = messages.remove();
+      if (batch != null) {
+        batch.writeBytes(bytes.array(), 0, length);
+        bytes.release();
+      } else {
+        write(wrap(bytes).skipBytes(written), promise(message.sent()), message.pendingReplies());
+      }
+    }
+    if (batch != null) {
+      write(batch, channel.voidPromise());
+    }
+  }
+
+  /** The buffer has no spare space: TLS could append to it, and the array may be shared. */
+  private static ByteBuf wrap(OwnedBytes bytes) {
+    return new UnpooledHeapByteBuf(
+        UnpooledByteBufAllocator.DEFAULT, bytes.array(), bytes.array().length) {
+      @Override
+      protected void freeArray(byte[] array) {
+        bytes.release();
+      }
+    }.slice(0, bytes.length());
+  }
+
+  @Override
+  public void close(boolean gently) {
+    if (gently) {
+      execute(
+          () -> {
+            writeMessages();
+            session.closeAfterReply();
+            finish();
+          });
+    } else if (channel.eventLoop().inEventLoop()) {
+      connection.closeNow();
+    } else {
+      loop.orderClose(connection);
+      execute(loop::closeOrdered);
+    }
+  }
+
+  @Override
+  public void resume() {
+    execute(
+        () -> {
+          if (session.resume()) {
+            connection.resume();
+          } else if (session.isClosing()) { // decided by a command on another thread
+            writeMessages();
+            finish();
+          }
+        });
+  }
+
+  @Override
+  public long pendingBytes() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    ReplyQueue waiting = order;
+    return (buffer == null ? 0 : buffer.totalPendingWriteBytes())
+        + messages.bytes()
+        + (waiting == null ? 0 : waiting.bytes());
+  }
+
+  @Override
+  public long chargedBytes() {
+    return Math.max(0, pendingBytes() - messages.bytesOfOthers() - sharedBytes.get());
+  }
+
+  @Override
+  public int pendingPieces() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    return (buffer == null ? 0 : buffer.size()) + messages.size();
+  }
+
+  @Override
+  public int descriptor() {
+    return channel instanceof UnixChannel socket ? socket.fd().intValue() : -1;
+  }
+
+  @Override
+  public int ioThread() {
+    return loop.worker.stats().ioThread;
+  }
+
+  EventLoop eventLoop() {
+    return channel.eventLoop();
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    try {
+      channel.eventLoop().execute(task);
+    } catch (RejectedExecutionException e) {
+      // The loop has shut down with the server, and this connection with it.
+    }
+  }
+
+  /**
+   * Whether another node has yet to read its replies. It always does, so its commands wait instead
+   * of filling this node's memory.
+   */
+  private boolean isBackedUp() {
+    return session.peer() == Session.Peer.NODE && !channel.isWritable();
+  }
+}

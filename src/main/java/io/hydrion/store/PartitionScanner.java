@@ -1,0 +1,287 @@
+package io.hydrion.store;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.tier.TierKey;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
+import java.util.random.RandomGenerator;
+
+/** Scans, samples and expires the keys of a {@link Partition}. Guarded by the shard's lock. */
+public final class PartitionScanner {
+  /** A random key is drawn from at least this many, if there are that many. */
+  private static final int RANDOM_SAMPLE = 16;
+
+  private static final int KEYS_PER_DISK_BUCKET = 8;
+
+  private final Partition partition;
+  private final Shard shard;
+  private final Arena arena;
+  private final KeyIndex keys;
+  private final int slotMask;
+
+  // Scratch space for samples.
+  private final IntArrayList sampledSlots = new IntArrayList();
+  private final LongArrayList sampled = new LongArrayList();
+
+  PartitionScanner(Partition partition, int slots) {
+    this.partition = partition;
+    shard = partition.shard();
+    arena = partition.arena();
+    keys = partition.keys();
+    slotMask = slots - 1;
+  }
+
+  /**
+   * Receives each key of a scan; must not change the partition. A record may not {@linkplain
+   * Partition#withValue have its value}, nor be in the partition.
+   */
+  @FunctionalInterface
+  public interface Visitor {
+    void visit(Entry entry);
+  }
+
+  /**
+   * Passes all keys of a slot whose home is the bucket at the cursor to the visitor, and returns
+   * the next cursor; 0 at the end.
+   */
+  public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
+    return scanBucket(
+        slot, cursor, element -> visitor.visit(partition.load(entry, slot, element)), visitor);
+  }
+
+  private long scanBucket(int slot, long cursor, LongConsumer visiting, Visitor visitor) {
+    assert shard.isHeld();
+    int local = slot & slotMask;
+    if (!(partition.cold() instanceof ColdKeys disk) || disk.absent(slot) == 0) {
+      return keys.scan(local, cursor, visiting);
+    }
+    // A bucket is a range of hashes, the same in memory and on disk, so no key slips between them.
+    int buckets = Math.max(1, Math.max(disk.absent(slot), keys.size(local)) / KEYS_PER_DISK_BUCKET);
+    int mask = Integer.highestOneBit(buckets) - 1;
+    long from = Integer.toUnsignedLong(Integer.reverse((int) cursor & mask));
+    keys.scan(local, cursor, mask, visiting);
+    disk.scanAbsent(slot, from, from + TierKey.ORDERS / (mask + 1), stub -> visit(visitor, stub));
+    return KeyIndex.next(cursor, mask);
+  }
+
+  /**
+   * As {@link #scan}, but no key comes again when the slot's table has shrunk meanwhile, and it
+   * goes on with further buckets as long as more are wanted.
+   */
+  public long scanOnce(
+      int slot, long cursor, Entry entry, Visitor visitor, BooleanSupplier wantsMore) {
+    Visitor once =
+        each -> {
+          if (!KeyIndex.isBefore(each.hash, cursor)) {
+            visitor.visit(each);
+          }
+        };
+    LongConsumer visiting = element -> once.visit(partition.load(entry, slot, element));
+    long next = cursor;
+    do {
+      next = scanBucket(slot, next, visiting, once);
+    } while (next != 0 && wantsMore.getAsBoolean());
+    return next;
+  }
+
+  /** The access bits of a key that a scan has passed, which may be only on disk. */
+  public int accessOf(Entry entry) {
+    return entry.isCold()
+            && !partition.findInMemory(
+                new Entry()
+                    .key(
+                        entry.keyBytes(), entry.keyOffset, entry.keyLength, entry.slot, entry.hash))
+        ? requireNonNull(partition.cold()).readAccess(entry)
+        : entry.access();
+  }
+
+  private static boolean visit(Visitor visitor, Entry entry) {
+    visitor.visit(entry);
+    return true;
+  }
+
+  /**
+   * Passes records of a slot that a snapshot has not taken yet to it: those of the bucket at the
+   * cursor, and of further ones as long as more are wanted. Returns the next cursor; 0 at the end.
+   */
+  public long captureSome(
+      int snapshot, int slot, long cursor, Entry entry, BooleanSupplier wantsMore) {
+    assert shard.isHeld();
+    LongConsumer showing =
+        element -> {
+          partition.load(entry, slot, element);
+          shard.captureForSnapshot(snapshot, partition, entry);
+        };
+    long next = cursor;
+    do {
+      next = keys.scan(slot & slotMask, next, showing);
+    } while (next != 0 && wantsMore.getAsBoolean());
+    entry.clear();
+    return next;
+  }
+
+  /** Passes all keys of a slot to the visitor. */
+  public void forEach(int slot, Entry entry, Visitor visitor) {
+    assert shard.isHeld();
+    keys.forEach(slot & slotMask, element -> visitor.visit(partition.load(entry, slot, element)));
+    if (partition.cold() instanceof ColdKeys disk && disk.absent(slot) > 0) {
+      disk.scanAbsent(slot, 0, TierKey.ORDERS, stub -> visit(visitor, stub));
+    }
+  }
+
+  /**
+   * Points the entry at a random key, with roughly equal probability, as a {@link Visitor} sees it.
+   *
+   * @return false when there is none
+   */
+  public boolean random(Entry entry, RandomGenerator random) {
+    if (partition.cold() instanceof ColdKeys disk
+        && disk.absent() > 0
+        && random.nextInt(partition.size()) >= partition.inMemory(false)) {
+      disk.random(entry, random);
+      return true;
+    }
+    return random(entry, random, false);
+  }
+
+  /**
+   * Points the entry at a random key in memory, with roughly equal probability.
+   *
+   * @param volatileOnly whether only keys with an expiry are wanted
+   * @return false when there is none
+   */
+  public boolean random(Entry entry, RandomGenerator random, boolean volatileOnly) {
+    assert shard.isHeld();
+    if (partition.inMemory(volatileOnly) == 0) {
+      return false;
+    }
+    KeyIndex index = volatileOnly ? partition.expiries(false).index() : keys;
+    // A run of slots from a random one on, long enough that the size of single slots matters
+    // little.
+    int local = random.nextInt(slotMask + 1);
+    int seen = 0;
+    for (int i = 0; i <= slotMask && seen < RANDOM_SAMPLE; i++) {
+      seen += index.size(local + i & slotMask);
+    }
+    int rank = random.nextInt(seen);
+    while (rank >= index.size(local)) {
+      rank -= index.size(local);
+      local = local + 1 & slotMask;
+    }
+    partition.loadWithPosition(entry, shard.firstSlot() + local, index.random(local, random));
+    return true;
+  }
+
+  /**
+   * Passes about this many keys to the visitor. Successive calls go through all keys in the order
+   * of their hashes, so each is sampled equally often, however unevenly the slots are filled.
+   *
+   * @param volatileOnly whether only keys with an expiry are wanted
+   */
+  public void sample(int count, boolean volatileOnly, Entry entry, Visitor visitor) {
+    assert shard.isHeld();
+    int available = partition.inMemory(volatileOnly);
+    if (available == 0) {
+      return;
+    }
+    sampledSlots.clear();
+    sampled.clear();
+    (volatileOnly ? partition.expiries(false).index() : keys)
+        .sample(Math.min(count, available), sampledSlots, sampled);
+    for (int i = 0; i < sampled.size(); i++) {
+      int address = KeyIndex.address(sampled.getLong(i));
+      entry.position +=
+          arena
+              .chunk(address)
+              .get(arena.offset(address)); // only so that the waits for memory overlap
+    }
+    for (int i = 0; i < sampled.size(); i++) {
+      partition.load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
+      visitor.visit(entry);
+    }
+  }
+
+  /** Points the entry at a record that was seen earlier; false when it is gone or has moved. */
+  public boolean findAgain(Entry entry, int slot, long element) {
+    assert shard.isHeld();
+    entry.position = keys.positionOf(slot & slotMask, element);
+    if (entry.position >= 0) {
+      partition.load(entry, slot, element);
+    }
+    return entry.position >= 0;
+  }
+
+  /** Receives each expired key before the partition removes it. */
+  @FunctionalInterface
+  public interface ExpiryVisitor {
+    void expired(Entry entry);
+  }
+
+  /**
+   * Removes expired keys, continuing where the last call stopped, until all slots or about {@code
+   * keysMax} keys have been scanned.
+   *
+   * @return how many keys were scanned; fewer than {@code keysMax} when all slots have been
+   */
+  public int expireDue(long now, int keysMax, Entry entry, ExpiryVisitor visitor) {
+    assert shard.isHeld();
+    return partition
+        .expiries(false)
+        .walk(
+            now,
+            keysMax,
+            element -> {
+              partition.load(entry, shard.firstSlot(), element);
+              return entry.expireAt();
+            },
+            (local, element) -> {
+              partition.loadWithPosition(entry, shard.firstSlot() + local, element);
+              visitor.expired(entry);
+              partition.delete(entry);
+              return 1;
+            });
+  }
+
+  /** Receives hashes with expired fields, and removes some of these. */
+  @FunctionalInterface
+  public interface FieldExpiryVisitor {
+    /** Returns about how many fields it has scanned. The key's bytes are not in the arena. */
+    int fieldsExpired(Entry entry);
+  }
+
+  /**
+   * Passes hashes with expired fields to the visitor, continuing where the last call stopped, until
+   * all slots or about {@code most} hashes and fields have been scanned.
+   *
+   * @return how many were scanned; fewer than {@code most} when all slots have been
+   */
+  public int expireFieldsDue(long now, int most, Entry entry, FieldExpiryVisitor visitor) {
+    assert shard.isHeld();
+    return partition
+        .expiries(true)
+        .walk(
+            now,
+            most,
+            element -> {
+              partition.load(entry, shard.firstSlot(), element);
+              return entry.fieldsExpireAt();
+            },
+            (local, element) -> {
+              int slot = shard.firstSlot() + local;
+              partition.load(entry, slot, element);
+              byte[] key = entry.copyKey();
+              boolean found = partition.find(entry.key(key, 0, key.length, slot, entry.hash()));
+              assert found;
+              int looked = visitor.fieldsExpired(entry);
+              if (partition.find(entry)
+                  && entry.hasFieldExpiry()) { // it may not have reached the end
+                partition.expiries(true).lowerDeadline(local, entry.fieldsExpireAt());
+              }
+              return looked;
+            });
+  }
+}
