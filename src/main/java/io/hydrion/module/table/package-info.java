@@ -1,7 +1,8 @@
 /**
- * Tables of typed columns, in memory: {@link io.hydrion.module.table.Table} holds row groups, and a query
- * works on a {@link io.hydrion.module.table.TableSnapshot} of the table. Writers of a table take its lock;
- * what a snapshot shows is immutable. The package is independent of commands and the server.
+ * Tables of typed columns, in memory: {@link io.hydrion.module.table.Table} holds row groups, and a
+ * query works on a {@link io.hydrion.module.table.TableSnapshot} of the table. Writers of a table
+ * take its lock; what a snapshot shows is immutable. The package is independent of commands and the
+ * server.
  *
  * <pre>{@code
  * Table table = new Table(Schema.builder().column("id", Type.I64).build());

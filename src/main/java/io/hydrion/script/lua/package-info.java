@@ -19,8 +19,8 @@
  * only functions and the levels 0 and 1.
  *
  * <p>One thread at a time uses a state and everything that belongs to it; only {@link
- * io.hydrion.script.lua.LuaState#interrupt} may be called from another thread. Strings, library functions
- * and parsed programs are immutable, so several states can share them.
+ * io.hydrion.script.lua.LuaState#interrupt} may be called from another thread. Strings, library
+ * functions and parsed programs are immutable, so several states can share them.
  */
 @NullMarked
 package io.hydrion.script.lua;

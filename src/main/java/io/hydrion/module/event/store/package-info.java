@@ -1,7 +1,7 @@
 /**
  * An on-disk event store, with streams that can be appended to, read and subscribed to. {@link
- * io.hydrion.module.event.store.EventStore} is the entry point. It is independent of the server's keys and
- * protocols, and works without a server.
+ * io.hydrion.module.event.store.EventStore} is the entry point. It is independent of the server's
+ * keys and protocols, and works without a server.
  *
  * <p>An append submits a {@code Request} to the {@code Appender}, whose thread alone decides order,
  * versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code

@@ -1,8 +1,8 @@
 /**
  * Executes plans on the CPU. A plan becomes pipelines: batches of a source run through stages into
  * a sink, in parallel over morsels (Leis et al., SIGMOD 2014). {@link
- * io.hydrion.module.table.cpu.CpuEngine} is the entry point. Each worker has its own stages and scratch
- * arrays, and the workers' results are merged when all are done.
+ * io.hydrion.module.table.cpu.CpuEngine} is the entry point. Each worker has its own stages and
+ * scratch arrays, and the workers' results are merged when all are done.
  */
 @NullMarked
 package io.hydrion.module.table.cpu;

@@ -1,8 +1,8 @@
 /**
- * Executes parts of plans on an NVIDIA GPU: {@link io.hydrion.module.table.gpu.GpuEngine} replaces the
- * parts that it can compute there with their results, and leaves the rest to the CPU engine. The
- * kernels are in {@code gpu/} at the root of the repository. A device serves one query at a time,
- * whose thread holds the lock of {@link io.hydrion.module.table.gpu.SharedDevice}.
+ * Executes parts of plans on an NVIDIA GPU: {@link io.hydrion.module.table.gpu.GpuEngine} replaces
+ * the parts that it can compute there with their results, and leaves the rest to the CPU engine.
+ * The kernels are in {@code gpu/} at the root of the repository. A device serves one query at a
+ * time, whose thread holds the lock of {@link io.hydrion.module.table.gpu.SharedDevice}.
  */
 @NullMarked
 package io.hydrion.module.table.gpu;
