@@ -252,6 +252,12 @@
                 <filter>
                   <artifact>io.netty:*</artifact>
                   <includes><include>**</include></includes>
+                  <!-- Neither we nor the libraries of any part use these. -->
+                  <excludes>
+                    <exclude>%regex[io/netty/channel/(local|oio|pool|socket/oio)/.*]</exclude>
+                    <exclude>%regex[io/netty/handler/(codec/serialization|ipfilter|pcap)/.*]</exclude>
+                    <exclude>%regex[io/netty/util/collection/(Byte|Short).*]</exclude>
+                  </excludes>
                 </filter>
                 <filter>
                   <artifact>com.github.ben-manes.caffeine:*</artifact>

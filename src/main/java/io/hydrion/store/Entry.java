@@ -312,7 +312,7 @@ public final class Entry {
     return (header & (long) WIDE << FLAGS_SHIFT) != 0;
   }
 
-  /** The hash and address of the record, for {@link Partition#findAgain}. */
+  /** The hash and address of the record, for {@link PartitionScanner#findAgain}. */
   public long element() {
     return KeyIndex.element(hash, address);
   }
