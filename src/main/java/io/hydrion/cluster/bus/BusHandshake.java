@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.util.Hmac;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -122,8 +123,7 @@ final class BusHandshake extends ByteToMessageDecoder {
     } else if (accepts) {
       if (in.readableBytes() >= NONCE + PROOF) {
         in.readBytes(other);
-        byte[] given = new byte[PROOF];
-        in.readBytes(given);
+        byte[] given = ByteBufUtil.getBytes(in.readSlice(PROOF));
         String proved =
             Stream.of(secret, authenticator.alternateSecret())
                 .filter(
@@ -147,7 +147,8 @@ final class BusHandshake extends ByteToMessageDecoder {
         context.writeAndFlush(Unpooled.wrappedBuffer(own, proof(secret, "connect", other, own)));
       }
     } else if (in.readableBytes() >= PROOF) {
-      if (isProof(in, proof(secret, "accept", other, own))) {
+      byte[] given = ByteBufUtil.getBytes(in.readSlice(PROOF));
+      if (MessageDigest.isEqual(given, proof(secret, "accept", other, own))) {
         finish(context, secret);
       } else {
         refuse(context, in);
@@ -185,12 +186,6 @@ final class BusHandshake extends ByteToMessageDecoder {
       context.writeAndFlush(Unpooled.wrappedBuffer(new byte[PROOF]));
     }
     context.close();
-  }
-
-  private static boolean isProof(ByteBuf in, byte[] expected) {
-    byte[] given = new byte[PROOF];
-    in.readBytes(given);
-    return MessageDigest.isEqual(given, expected);
   }
 
   static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {

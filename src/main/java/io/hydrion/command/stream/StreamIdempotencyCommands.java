@@ -126,8 +126,7 @@ public final class StreamIdempotencyCommands {
     if (!request.db().write(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    StreamValue stream = request.values().stream(entry);
-    return stream;
+    return request.values().stream(entry);
   }
 
   private static void configure(Request request, RespWriter out) {

@@ -65,8 +65,7 @@ public final class StreamInfoCommands {
     if (!request.db().read(entry)) {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    StreamValue stream = request.values().stream(entry);
-    return stream;
+    return request.values().stream(entry);
   }
 
   private static void consumers(Request request, RespWriter out) {

@@ -37,6 +37,9 @@ public interface KeyListener {
       @Nullable Partition after,
       ChangeOrigin origin) {}
 
-  /** Follows the last {@link #partitionReplaced} of a replacement, even if there was none. */
+  /**
+   * Follows the calls of {@link #partitionReplaced}, even if there was none: once for each database
+   * that is flushed or synced, and once for a swap or a load.
+   */
   default void keysReplaced(Replacement why, ChangeOrigin origin) {}
 }

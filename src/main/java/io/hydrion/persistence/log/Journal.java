@@ -266,7 +266,7 @@ public final class Journal {
     try {
       if (!isFollowing) {
         told = new Range(changedOffset(), offset + (readers.isEmpty() ? 1 : command.length));
-        notifyReaders(command, 0, command.length);
+        notifyReaders(command, 0, command.length, Inserts.NONE);
       }
     } finally {
       lock.unlock();
@@ -281,7 +281,7 @@ public final class Journal {
     lock.lock();
     try {
       if (!isFollowing) {
-        notifyReaders(command, 0, command.length);
+        notifyReaders(command, 0, command.length, Inserts.NONE);
       }
     } finally {
       lock.unlock();
@@ -328,11 +328,6 @@ public final class Journal {
     } finally {
       lock.unlock();
     }
-  }
-
-  @GuardedBy("lock")
-  private void notifyReaders(byte[] a, int off, int len) {
-    notifyReaders(a, off, len, Inserts.NONE);
   }
 
   @GuardedBy("lock")

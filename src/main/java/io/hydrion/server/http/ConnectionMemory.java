@@ -329,11 +329,6 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     report();
   }
 
-  /** Stands for the connection in the accounts of memory. */
-  Session account() {
-    return account;
-  }
-
   /** Records whether more of a large body is expected. A connection stalls when all of them do. */
   void setArriving(BodyAdmission body, boolean isExpected) {
     if (isExpected) {

@@ -359,8 +359,4 @@ final class Connection extends ChannelInboundHandlerAdapter {
   boolean isEncrypted() {
     return isEncrypted;
   }
-
-  ConnectionOutput output() {
-    return output;
-  }
 }
