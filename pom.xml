@@ -601,6 +601,8 @@
         <configuration>
           <includes><include>**/*Test.java</include></includes>
           <runOrder>alphabetical</runOrder>
+          <!-- For the servers that tests start as processes, and use only briefly. -->
+          <environmentVariables><HYDRION_WARM_UP>no</HYDRION_WARM_UP></environmentVariables>
           <failIfNoTests>true</failIfNoTests>
           <!-- No line for each class; FailureLog shows what a test printed if it fails. -->
           <statelessTestsetInfoReporter><disable>true</disable></statelessTestsetInfoReporter>

@@ -18,7 +18,9 @@ import java.util.SplittableRandom;
  * connections go), seconds of warm-up, seconds, seed. With a rate, a latency counts from the moment
  * its request was due, so that a pause of the server counts for every request it delays.
  *
- * <p>Properties: {@code value.bytes} (64), and {@code skew}, Zipf's exponent below 1 (0: uniform).
+ * <p>Properties: {@code value.bytes} (64); {@code skew}, Zipf's exponent below 1 (0: uniform); and
+ * {@code varied}, which makes the sizes log-normal with a median of 200 bytes, up to {@code
+ * value.bytes}, and gives each value a TTL between a second and an hour.
  *
  * <p>Prints a line for GET and one for SET: name, requests per second, p50, p99, p99.9, longest
  * (µs). Runs from source: {@code java MixedLoad.java …}, Java 17 or newer.
@@ -27,7 +29,7 @@ final class MixedLoad {
   private static final int VALUE_BYTES = Integer.getInteger("value.bytes", 64);
   private static final double SKEW = Double.parseDouble(System.getProperty("skew", "0"));
   private static final byte[] VALUE = "x".repeat(VALUE_BYTES).getBytes();
-  private static final int HIT_BYTES = ("$" + VALUE_BYTES + "\r\n").length() + VALUE_BYTES + 2;
+  private static final boolean VARIED = Boolean.getBoolean("varied");
   private static final int SHORT_BYTES = "+OK\r\n".length(); // and "$-1\r\n"
   private static final int LATENCY_US_MAX = 2_000_000;
 
@@ -171,7 +173,12 @@ final class MixedLoad {
     }
     out.clear();
     out.put(c.read ? GET : SET).put(key).put(CRLF);
-    if (!c.read) {
+    if (!c.read && VARIED) {
+      int size = (int) Math.min(VALUE_BYTES, 200 * Math.exp(1.2 * random.nextGaussian()));
+      String ttl = Integer.toString((int) Math.pow(3600, random.nextDouble()));
+      out.put(("$" + size + "\r\n").getBytes()).put(VALUE, 0, size);
+      out.put(("\r\n$2\r\nEX\r\n$" + ttl.length() + "\r\n" + ttl + "\r\n").getBytes());
+    } else if (!c.read) {
       out.put(VALUE_SIZE).put(VALUE).put(CRLF);
     }
     out.flip();
@@ -189,7 +196,8 @@ final class MixedLoad {
   }
 
   private static final byte[] GET = "*2\r\n$3\r\nGET\r\n$16\r\n".getBytes();
-  private static final byte[] SET = "*3\r\n$3\r\nSET\r\n$16\r\n".getBytes();
+  private static final byte[] SET =
+      ((VARIED ? "*5" : "*3") + "\r\n$3\r\nSET\r\n$16\r\n").getBytes();
   private static final byte[] VALUE_SIZE = ("$" + VALUE_BYTES + "\r\n").getBytes();
   private static final byte[] CRLF = "\r\n".getBytes();
 
@@ -205,8 +213,15 @@ final class MixedLoad {
     if (c.in.get(0) == '-') {
       throw new IOException("the server answered an error");
     }
-    if (size < (c.in.get(0) == '$' && c.in.get(1) != '-' ? HIT_BYTES : SHORT_BYTES)) {
-      return false;
+    if (c.in.get(0) == '$' && c.in.get(1) != '-') {
+      int at = 1;
+      int length = 0;
+      for (; at < size && c.in.get(at) != '\r'; at++) {
+        length = length * 10 + c.in.get(at) - '0';
+      }
+      if (size < at + length + 2 * CRLF.length) {
+        return false;
+      }
     }
     c.in.clear();
     return true;

@@ -19,10 +19,11 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RESULTS = ROOT / "benchmarks" / "results"
 VALUE_BYTES = 64
+SCRIPT = pathlib.Path(sys.argv[0]).stem.replace("_", "-")
 
 
 def fail(message):
-    sys.exit(f"{pathlib.Path(sys.argv[0]).stem}: {message}")
+    sys.exit(f"{SCRIPT}: {message}")
 
 
 def need_tools(*names):
@@ -78,9 +79,10 @@ class Server:
     :param directory: where it keeps its files, to be found there by the next; None: nowhere
     :param tls: whether load comes to a TLS port
     :param is_redis: whether it knows Redis's directives for persistence
+    :param is_cold: whether it is used at once; else Hydrion's warm-up ends first
     """
 
-    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False, is_redis=True):
+    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False, is_redis=True, is_cold=False):
         self.name, self.label = name, name
         self.is_kept = directory is not None
         self.dir = directory or tempfile.mkdtemp(prefix=f"bench-{name}-")
@@ -108,6 +110,8 @@ class Server:
             self.pid = int(info.get("process_id", self.process.pid))
             if "hydrion_version" in info:
                 self.label = f"Hydrion {info['hydrion_version']}"
+                if not is_cold:
+                    self._await_warm_up()
             elif "valkey_version" in info:
                 self.label = f"Valkey {info['valkey_version']}"
             elif "redis_version" in info:
@@ -115,6 +119,13 @@ class Server:
         except BaseException:
             self.stop()
             raise
+
+    def _await_warm_up(self):
+        names = ["hydrion-warm-up"]
+        while "hydrion-warm-up" in names:
+            time.sleep(0.3)
+            with contextlib.suppress(OSError): # a thread has ended meanwhile
+                names = [name.read_text().strip() for name in pathlib.Path(f"/proc/{self.pid}/task").glob("*/comm")]
 
     def _open_tls(self):
         """Makes a certificate, sends the load to a TLS port, and returns the directives for that."""
@@ -335,7 +346,7 @@ def machine(servers):
 
 
 def shown_command():
-    line = [f"benchmarks/{pathlib.Path(sys.argv[0]).stem}", *sys.argv[1:]]
+    line = [f"benchmarks/{SCRIPT}", *sys.argv[1:]]
     given = [f"{k}={shlex.quote(os.environ[k])}" for k in ("REDIS_CMD", "HYDRION_CMD", "BENCH_CORES") if k in os.environ]
     return " ".join([*given, shlex.join(line)]).replace(str(ROOT) + "/", "")
 
@@ -346,7 +357,7 @@ def report(title, servers, body, write, name=None):
     say("\n" + text)
     if not write:
         return
-    path = RESULTS / f"{name or pathlib.Path(sys.argv[0]).stem}.md" if write is True else pathlib.Path(write)
+    path = RESULTS / f"{name or SCRIPT}.md" if write is True else pathlib.Path(write)
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
     say(f"written: {os.path.relpath(path)}")

@@ -2,7 +2,9 @@
 
 Servers pinned to one core, load to another. Eight GETs to two SETs over 50 connections, random keys of 5
 million, no pipelining; interleaved rounds. Once as fast as the connections go, once at a fixed rate, where
-a latency counts from the moment its request was due."""
+a latency counts from the moment its request was due.
+
+With --curve: p99.9 at rising rates, for 500 connections, Zipf keys, values of many sizes and TTLs."""
 import argparse
 import os
 import pathlib
@@ -25,9 +27,9 @@ def java():
 
 
 class Sample:
-    def __init__(self, server, keys, rate, seconds, seed, core):
-        line = [java(), "-XX:+UseSerialGC", "-Xmx128m", str(pathlib.Path(__file__).with_name("MixedLoad.java")), server.port,
-                CONNECTIONS, keys, READ_PERCENT, rate, WARM_S, seconds, seed]
+    def __init__(self, server, keys, rate, seconds, seed, core, connections=CONNECTIONS, options=()):
+        line = [java(), "-XX:+UseSerialGC", "-Xmx128m", *options, str(pathlib.Path(__file__).with_name("MixedLoad.java")), server.port,
+                connections, keys, READ_PERCENT, rate, WARM_S, seconds, seed]
         out = subprocess.run(list(map(str, line)), capture_output=True, text=True,
                              preexec_fn=lambda: os.sched_setaffinity(0, {core}))
         if out.returncode:
@@ -38,12 +40,38 @@ class Sample:
         self.worst_us = max(f["p999"] for f in self.by_command.values())
 
 
+def curve(a, both, server_core, load_core):
+    keys, options = a.keys // 5, ("-Dvaried=true", "-Dskew=0.99", "-Dvalue.bytes=16384")
+    sample = lambda s, rate, r: Sample(s, keys, rate, a.seconds, a.seed + r, load_core, 500, options)
+    most = {}
+    for s in both:
+        load(s, 0, keys, value=b"x" * 200)
+        sample(s, 0, 0) # warms the server up
+        most[s] = sum(figures["rate"] for figures in sample(s, 0, 0).by_command.values())
+    rows = []
+    for share in (0.2, 0.4, 0.6, 0.8):
+        rate, ms = round(most[both[0]] * share, -3), {s: [] for s in both}
+        for r in range(a.rounds):
+            for s in alternate(both, r):
+                ms[s].append(sample(s, rate, r).worst_us / 1000)
+        rows.append([f"{rate:,.0f}", *map(spread, ms.values()), spread([ours / theirs for theirs, ours in zip(*ms.values())])])
+        say(" ".join(rows[-1]))
+    body = "\n\n".join([
+        f"Servers on core {server_core}, load on core {load_core}; 500 connections, {READ_PERCENT} % GET, {keys:,} keys by Zipf's law (0.99);"
+        f" log-normal sizes with a median of 200 bytes, up to 16 KB; TTLs from a second to an hour. p99.9 in ms of the slower of GET and SET,"
+        f" from the moment a request was due: median (min–max) of {a.rounds} interleaved rounds of {a.seconds:g} s.",
+        table(["requests a second", *(s.label for s in both), "ratio"], rows),
+        "As fast as the load goes: " + ", ".join(f"{s.label} {rate_text(most[s])}" for s in both) + "."])
+    report("Latency over throughput", both, body, a.out or True, "latency-curve")
+
+
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/latency", description=__doc__)
     p.add_argument("--keys", type=int, default=5_000_000)
     p.add_argument("--rounds", type=int, default=5)
     p.add_argument("--seconds", type=float, default=8, help="length of one measurement (8)")
     p.add_argument("--rate", type=int, default=20_000, help="the fixed rate, requests per second (20000)")
+    p.add_argument("--curve", action="store_true", help="write results/latency-curve.md instead")
     p.add_argument("--seed", type=int, default=1)
     p.add_argument("--out", help="write the report there (default: results/latency.md)")
     a = p.parse_args()
@@ -52,6 +80,8 @@ def main():
     start, rows, verdicts = commands(), [], []
     with Server("redis", start["redis"], server_core) as redis, Server("hydrion", start["hydrion"], server_core) as hydrion:
         both = redis, hydrion
+        if a.curve:
+            return curve(a, both, server_core, load_core)
         for s in both:
             load(s, 0, a.keys)
             Sample(s, a.keys, 0, a.seconds, a.seed, load_core) # warms the server up

@@ -90,7 +90,7 @@ final class Training {
       return 1;
     }
     String directives =
-        "--bind 127.0.0.1 --appendonly yes --enable-debug-command local"
+        "--bind 127.0.0.1 --appendonly yes --enable-debug-command local --warm-up no"
             + " --port "
             + port
             + " --http-port "

@@ -90,6 +90,7 @@ public final class Directives {
   public static final Directive<Long> MAX_NEW_TLS_CONNECTIONS_PER_CYCLE =
       unsigned("max-new-tls-connections-per-cycle", 1, 1000, 1).accepted();
   public static final Directive<Integer> IO_THREADS = integer("io-threads", 0, 128, 0).immutable();
+  public static final Directive<Boolean> WARM_UP = bool("warm-up", "yes").immutable().hiddenName();
   public static final Directive<Transport> TRANSPORT =
       choice("transport", Transport.class, "auto", "auto", "epoll", "io_uring", "nio")
           .immutable()

@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.HTTP_PORT;
 import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.TLS_PORT;
+import static io.hydrion.config.Directives.WARM_UP;
 
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
@@ -33,6 +34,7 @@ import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -54,6 +56,9 @@ public final class Server implements AutoCloseable {
   /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
   private static final long HTTP_DELAY_MILLIS = 1000;
 
+  /** The first clients and the HTTP port come first. */
+  private static final long WARM_UP_DELAY_MILLIS = 300;
+
   /** A node needs its processor for joining the cluster first. */
   private static final long NODE_WARM_UP_DELAY_MILLIS = 60_000;
 
@@ -66,6 +71,7 @@ public final class Server implements AutoCloseable {
   private final boolean isProcess;
   private final CountDownLatch stopRequested = new CountDownLatch(1);
   private @Nullable ClusterMember member;
+  private volatile @Nullable WarmUp warmUp;
 
   /** Guards the gateway: it may still be starting when the server closes. */
   private final Object gatewayLock = new Object();
@@ -194,7 +200,9 @@ public final class Server implements AutoCloseable {
     boolean listens = false;
     try {
       engine.context.audit().start();
-      server = new RespServer(engine.backend());
+      server =
+          new RespServer(
+              engine.backend(), WarmUp.ownsCurrentThread() ? "hydrion-warm" : "hydrion-io");
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
       engine.tls.start();
       server.listen();
@@ -260,16 +268,11 @@ public final class Server implements AutoCloseable {
       member.refuseStrayKeys(engine.context.keyspace());
     }
     announcement.run();
-    if (isProcess && !Boolean.getBoolean("hydrion.dev")) { // set by the launcher
-      if (member == null) {
-        engine.persistence.snapshots().warmUp();
-      } else {
-        var unused =
-            engine
-                .backend()
-                .timers()
-                .after(NODE_WARM_UP_DELAY_MILLIS, engine.persistence.snapshots()::warmUp);
-      }
+    boolean isDev = Boolean.getBoolean("hydrion.dev"); // set by the launcher
+    if (isProcess && settings.get(WARM_UP) && !isDev) {
+      long delayMillis = member == null ? WARM_UP_DELAY_MILLIS : NODE_WARM_UP_DELAY_MILLIS;
+      Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
+      warmUp = WarmUp.start(engine.context, temporary, delayMillis, WarmUp.ROUNDS);
     }
     return true;
   }
@@ -454,6 +457,9 @@ public final class Server implements AutoCloseable {
     }
     closed = true;
     stopRequested.countDown();
+    if (warmUp instanceof WarmUp running) {
+      running.close();
+    }
     synchronized (gatewayLock) {
       isGatewayDone = true;
       if (gateway != null) {

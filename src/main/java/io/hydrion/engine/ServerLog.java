@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.core.Appender;
+import org.apache.logging.log4j.core.Filter;
 import org.apache.logging.log4j.core.LogEvent;
 import org.apache.logging.log4j.core.appender.ConsoleAppender;
 import org.apache.logging.log4j.core.appender.RollingFileAppender;
@@ -32,6 +33,7 @@ import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilder;
 import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilderFactory;
 import org.apache.logging.log4j.core.config.builder.api.LayoutComponentBuilder;
 import org.apache.logging.log4j.core.config.builder.impl.BuiltConfiguration;
+import org.apache.logging.log4j.core.filter.CompositeFilter;
 import org.apache.logging.log4j.core.impl.ContextDataFactory;
 import org.apache.logging.log4j.core.impl.Log4jLogEvent;
 import org.apache.logging.log4j.util.StringMap;
@@ -157,9 +159,10 @@ public final class ServerLog {
   /** Adds the thread's client to each event, before that goes to the thread of the log. */
   private static void tagWithClients(Configuration config) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
-    RepeatedFaultFilter repeats = new RepeatedFaultFilter(Clock.system());
+    Filter[] filters = {WarmUp.logFilter(), new RepeatedFaultFilter(Clock.system())};
+    Filter wanted = CompositeFilter.createFilters(filters);
     Appender tagging =
-        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, repeats);
+        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, wanted);
     tagging.start();
     config.addAppender(tagging);
     config.getRootLogger().removeAppender("async");

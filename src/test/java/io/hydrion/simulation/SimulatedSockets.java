@@ -183,7 +183,7 @@ public final class SimulatedSockets {
   public static RespServer construct(Backend backend) {
     current().sockets.backend = backend;
     current().sockets.worker = backend.newWorker();
-    return new RespServer(backend);
+    return new RespServer(backend, "hydrion-io");
   }
 
   @Replaces(RespServer.class)

@@ -22,7 +22,6 @@ import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbToCommands;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.snapshot.Snapshot;
-import io.hydrion.persistence.snapshot.SnapshotWarmUp;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Functions;
 import io.hydrion.store.Entry;
@@ -225,21 +224,6 @@ public final class SnapshotService {
     thread.setDaemon(true);
     background = thread;
     thread.start();
-  }
-
-  /** Makes the JVM compile the code for snapshots, in a thread of its own. */
-  public void warmUp() {
-    Thread thread = new Thread(this::warmUpSnapshot, "hydrion-warm-up");
-    thread.setDaemon(true);
-    thread.start();
-  }
-
-  private void warmUpSnapshot() {
-    try {
-      SnapshotWarmUp.run(usage(), settings);
-    } catch (IOException | RuntimeException | AssertionError e) {
-      LOG.error("Warming up failed", e);
-    }
   }
 
   private Usage usage() {

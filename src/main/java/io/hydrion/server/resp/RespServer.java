@@ -97,15 +97,15 @@ public final class RespServer implements AutoCloseable {
   private volatile long nextPingMillis = Long.MAX_VALUE;
   private final AtomicLong pings = new AtomicLong();
 
-  /** Creates the event loops; {@link #listen} starts accepting connections. */
-  public RespServer(Backend backend) {
+  /** Creates the event loops, whose threads have this name; {@link #listen} accepts connections. */
+  public RespServer(Backend backend, String threadName) {
     this.backend = backend;
     settings = backend.settings();
     transport = Transports.of(settings.get(TRANSPORT));
     int threads = settings.ioThreads();
     loops =
         new MultiThreadIoEventLoopGroup(
-            threads, new DefaultThreadFactory("hydrion-io"), transport.handlers());
+            threads, new DefaultThreadFactory(threadName), transport.handlers());
     acceptor = acceptorBeside(loops, transport);
     for (EventExecutor loop : loops) {
       Worker worker = backend.newWorker();

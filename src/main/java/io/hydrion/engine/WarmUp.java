@@ -1,0 +1,229 @@
+package io.hydrion.engine;
+
+import io.hydrion.config.Config;
+import io.hydrion.config.Directive;
+import io.hydrion.config.Directives;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.NativeMemory;
+import io.hydrion.module.table.cpu.Result;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.apache.logging.log4j.core.Filter;
+import org.apache.logging.log4j.core.LogEvent;
+import org.apache.logging.log4j.core.filter.AbstractFilter;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the JVM compile the code of commands, connections, the log and snapshots before clients
+ * have to wait for that. It sends {@link WarmUpTraffic} to a throw-away server in this process,
+ * which has a temporary directory, a loopback port and a random password. Thread-safe.
+ */
+final class WarmUp implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(WarmUp.class);
+
+  /** Enough for the optimizing compiler to take each command for hot. */
+  static final int ROUNDS = 80;
+
+  private static final int ROUNDS_PER_SNAPSHOT = 12;
+
+  /** With a backlog the compilers do without profiles, and produce worse code. */
+  private static final long REST_MILLIS = 20;
+
+  /** It pauses while clients send more commands than this in a period. */
+  private static final long BUSY_COMMANDS = 25;
+
+  private static final long PERIOD_MILLIS = 250;
+
+  /** By then, the clients of a busy server have done the same work. */
+  private static final long TIMEOUT_MILLIS = 30_000;
+
+  /** It ends, or does not begin, when the real server could hold less than this much more data. */
+  private static final long FREE_BYTES_MIN = 96 << 20;
+
+  /** The settings that decide which code runs. */
+  private static final List<Directive<?>> COPIED =
+      List.of(
+          Directives.TRANSPORT,
+          Directives.APPENDONLY,
+          Directives.APPENDFSYNC,
+          Directives.LOG_FORMAT,
+          Directives.MAXMEMORY_POLICY);
+
+  /** Is inherited by the threads of the throw-away server. */
+  private static final InheritableThreadLocal<@Nullable WarmUp> CURRENT =
+      new InheritableThreadLocal<>();
+
+  private final ServerContext real;
+  private final Thread thread =
+      Thread.ofPlatform().daemon().name("hydrion-warm-up").unstarted(this::run);
+  private final CountDownLatch stopped = new CountDownLatch(1);
+  private final long delayMillis;
+  private final int rounds;
+  private final Path temporary;
+  private volatile int roundsDone;
+  private long endMillis;
+  private volatile boolean isRunning;
+  private long seenCommands;
+  private long seenMillis;
+
+  private WarmUp(ServerContext real, Path temporary, long delayMillis, int rounds) {
+    this.temporary = temporary;
+    this.rounds = rounds;
+    this.real = real;
+    this.delayMillis = delayMillis;
+  }
+
+  /** Begins after a delay, on a thread of its own, with a new folder in {@code temporary}. */
+  static WarmUp start(ServerContext real, Path temporary, long delayMillis, int rounds) {
+    WarmUp warmUp = new WarmUp(real, temporary, delayMillis, rounds);
+    warmUp.thread.start();
+    return warmUp;
+  }
+
+  /** Whether the calling thread works for a throw-away server, which must leave no trace. */
+  static boolean ownsCurrentThread() {
+    return CURRENT.get() instanceof WarmUp warmUp && warmUp.isRunning;
+  }
+
+  /** Drops what those threads log. */
+  static Filter logFilter() {
+    return new AbstractFilter() {
+      @Override
+      public Result filter(LogEvent event) {
+        return ownsCurrentThread() ? Result.DENY : Result.NEUTRAL;
+      }
+    };
+  }
+
+  private void run() {
+    try {
+      endMillis = real.clock().monotonicMillis() + delayMillis + TIMEOUT_MILLIS;
+      if (rest(delayMillis) && awaitIdle()) {
+        Path directory = Files.createTempDirectory(temporary, "hydrion-warm-up");
+        try {
+          CURRENT.set(this);
+          isRunning = true;
+          serve(directory);
+        } finally {
+          isRunning = false;
+          FileDisk.deleteTemporary(directory);
+        }
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("The warm-up has ended early", e);
+    }
+  }
+
+  private void serve(Path directory) throws IOException {
+    String password = UUID.randomUUID().toString();
+    Server server =
+        Server.start(
+            config(real.settings(), directory, password),
+            List.of(),
+            Clock.system(),
+            Server.randomGenerator(),
+            new FileDisk(),
+            null,
+            NativeMemory.open());
+    try (server;
+        WarmUpTraffic traffic = new WarmUpTraffic(server.port(), password)) {
+      for (int round = 1; round <= rounds && rest(REST_MILLIS); round++) {
+        for (int step = 0; step < traffic.steps(); step++) {
+          if (!awaitIdle()) {
+            return;
+          }
+          traffic.step(step);
+        }
+        traffic.call(
+            "MULTI",
+            "INCR counter:###",
+            "EXPIRE counter:### 100",
+            "EXEC",
+            "DEL stream",
+            "LTRIM list 0 2000");
+        if (round % ROUNDS_PER_SNAPSHOT == 0) { // the next rounds write while it is taken
+          traffic.call("BGSAVE SCHEDULE");
+        }
+        roundsDone = round;
+      }
+    } finally {
+      server.engine().context.keyspace().slabs().discardAll();
+    }
+  }
+
+  static Config config(Settings settings, Path directory, String password) {
+    Config.Builder config = Config.builder().port(0).dir(directory);
+    COPIED.forEach(directive -> config.set(directive.name(), settings.text(directive)));
+    return config
+        .bind(InetAddress.getLoopbackAddress().getHostAddress())
+        .set("requirepass", password)
+        .set("io-threads", Integer.toString(Math.min(settings.ioThreads(), 2)))
+        .set("auto-aof-rewrite-min-size", "4mb")
+        .build();
+  }
+
+  /** Waits while the real server is busy; false when the warm-up is to end. */
+  private boolean awaitIdle() {
+    while (stopped.getCount() > 0 && hasMemory() && real.clock().monotonicMillis() < endMillis) {
+      if (!isBusy()) {
+        return true;
+      }
+      boolean unused = rest(PERIOD_MILLIS);
+    }
+    return false;
+  }
+
+  /** Whether clients have sent many commands in this period; if so, the next one begins. */
+  boolean isBusy() {
+    long commands = real.telemetry().counters().sinceStart(stats -> stats.commands);
+    long now = real.clock().monotonicMillis();
+    boolean isBusy = commands - seenCommands > BUSY_COMMANDS;
+    if (isBusy || now - seenMillis >= PERIOD_MILLIS) {
+      seenCommands = commands;
+      seenMillis = now;
+    }
+    return isBusy;
+  }
+
+  int roundsDone() {
+    return roundsDone;
+  }
+
+  private boolean hasMemory() {
+    return real.budget().capacity() - real.budget().used() >= FREE_BYTES_MIN;
+  }
+
+  /** False when it has been closed. */
+  private boolean rest(long millis) {
+    try {
+      return !stopped.await(millis, TimeUnit.MILLISECONDS);
+    } catch (InterruptedException e) {
+      stopped.countDown();
+      return false;
+    }
+  }
+
+  /** Waits until it has ended by itself. */
+  void join() {
+    Uninterruptibles.run(thread::join);
+  }
+
+  /** Ends it, and waits until its files are gone. */
+  @Override
+  public void close() {
+    stopped.countDown();
+    join();
+  }
+}
