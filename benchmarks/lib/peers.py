@@ -187,7 +187,7 @@ def tables(hydrion, count, rounds):
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/peers", description=__doc__)
     p.add_argument("--rounds", type=int, default=3)
-    p.add_argument("--millions", type=int, default=2, help="of keys, and of rows (2)")
+    p.add_argument("--millions", type=int, default=1, help="of keys, and of rows (1)")
     p.add_argument("--out", help="write the report there (default: results/peers.md)")
     a = p.parse_args()
     with Server("hydrion", commands()["hydrion"]) as hydrion:
@@ -195,7 +195,7 @@ def main():
         *databases, tables_table = tables(hydrion, a.millions * 1_000_000, a.rounds)
         body = "\n\n".join([
             f"Nothing is pinned. Medians (min–max) of {a.rounds} interleaved rounds; less is better.",
-            f"## Cache\nKeys of 16 bytes and values of {VALUE_BYTES}, over {CONNECTIONS} connections. Memory is the resident size.", cache_table,
+            f"## Cache\nKeys of 16 bytes and values of {VALUE_BYTES}, over {CONNECTIONS} connections. Memory is the resident size. A pipeline has single GETs; the multi-get that Memcached offers for this is not measured.", cache_table,
             "## Tables\nOne client: the command-line program of each server, whose own time counts. No server waits for its disk, and"
             " Hydrion writes nothing to it; the other two keep rows, have transactions, and hold more than fits in memory. All give the same answers.",
             tables_table])
