@@ -9,8 +9,7 @@ PIPELINES = [("get-p1", "GET"), ("set-p1", "SET"),
 SIZES = [(f"{case}-{size}", f"{label}, {text}")
          for size, text in (("1k", "1 KB, pipelines of 16"), ("100k", "100 KB"), ("1m", "1 MB"))
          for case, label in (("get", "GET"), ("set", "SET"), ("evict", "full cache"))]
-GROUPS = [("get-set", "Values of 64 bytes", PIPELINES), ("get-set-valkey", "Values of 64 bytes", PIPELINES),
-          ("sizes", "Larger values", SIZES)]
+GROUPS = [("get-set-valkey", "Once warm, values of 64 bytes", PIPELINES), ("sizes", "Larger values", SIZES)]
 WIDTH, LEFT, RIGHT, ROW = 720, 220, 60, 18
 BETTER, LEVEL, WORSE = "#0072b2", "#999999", "#d55e00"
 
@@ -33,7 +32,9 @@ def figures(name, *columns):
 
 
 def main():
-    groups = []
+    source, rows = read("first-run")
+    groups = [(f"The first run of plain redis-benchmark, against {source}",
+               [(f"{wait} after the start", float(rows["server CPU"][f"after {wait}"].split()[0])) for wait in ("0 s", "10 s")])]
     for name, title, cases in GROUPS:
         source, rows = read(name)
         groups.append((f"{title}, against {source}",
