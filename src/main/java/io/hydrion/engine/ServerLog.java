@@ -33,6 +33,7 @@ import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilder;
 import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilderFactory;
 import org.apache.logging.log4j.core.config.builder.api.LayoutComponentBuilder;
 import org.apache.logging.log4j.core.config.builder.impl.BuiltConfiguration;
+import org.apache.logging.log4j.core.filter.AbstractFilter;
 import org.apache.logging.log4j.core.filter.CompositeFilter;
 import org.apache.logging.log4j.core.impl.ContextDataFactory;
 import org.apache.logging.log4j.core.impl.Log4jLogEvent;
@@ -74,6 +75,14 @@ public final class ServerLog {
 
   /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
+
+  /** Drops what the throw-away server of the warm-up logs. */
+  private static final class WarmUpFilter extends AbstractFilter {
+    @Override
+    public Result filter(LogEvent event) {
+      return WarmUp.ownsCurrentThread() ? Result.DENY : Result.NEUTRAL;
+    }
+  }
 
   private ServerLog() {}
 
@@ -159,7 +168,7 @@ public final class ServerLog {
   /** Adds the thread's client to each event, before that goes to the thread of the log. */
   private static void tagWithClients(Configuration config) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
-    Filter[] filters = {WarmUp.logFilter(), new RepeatedFaultFilter(Clock.system())};
+    Filter[] filters = {new WarmUpFilter(), new RepeatedFaultFilter(Clock.system())};
     Filter wanted = CompositeFilter.createFilters(filters);
     Appender tagging =
         RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, wanted);

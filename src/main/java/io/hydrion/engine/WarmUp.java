@@ -6,7 +6,6 @@ import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.NativeMemory;
-import io.hydrion.module.table.cpu.Result;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
@@ -20,9 +19,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
-import org.apache.logging.log4j.core.Filter;
-import org.apache.logging.log4j.core.LogEvent;
-import org.apache.logging.log4j.core.filter.AbstractFilter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,16 +91,6 @@ final class WarmUp implements AutoCloseable {
   /** Whether the calling thread works for a throw-away server, which must leave no trace. */
   static boolean ownsCurrentThread() {
     return CURRENT.get() instanceof WarmUp warmUp && warmUp.isRunning;
-  }
-
-  /** Drops what those threads log. */
-  static Filter logFilter() {
-    return new AbstractFilter() {
-      @Override
-      public Result filter(LogEvent event) {
-        return ownsCurrentThread() ? Result.DENY : Result.NEUTRAL;
-      }
-    };
   }
 
   private void run() {
