@@ -180,10 +180,10 @@ public final class SimulatedSockets {
   // ---- RESP
 
   @Replaces(RespServer.class)
-  public static RespServer construct(Backend backend) {
+  public static RespServer construct(Backend backend, String threadName) {
     current().sockets.backend = backend;
     current().sockets.worker = backend.newWorker();
-    return new RespServer(backend, "hydrion-io");
+    return new RespServer(backend, threadName);
   }
 
   @Replaces(RespServer.class)

@@ -635,7 +635,8 @@ public final class ClusterBus implements AutoCloseable {
   @Override
   public void close() {
     isClosed = true;
-    loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(2, TimeUnit.SECONDS);
+    // The port is free only once its loop has ended, which takes a while on a busy machine.
+    loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(20, TimeUnit.SECONDS);
     connections.values().forEach(connection -> connection.end(new IOException("closed")));
   }
 }
