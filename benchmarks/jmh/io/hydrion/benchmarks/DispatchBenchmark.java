@@ -4,6 +4,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
+import io.hydrion.engine.Modules;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
@@ -64,6 +65,7 @@ public class DispatchBenchmark {
     engine =
         new Engine(
             settings,
+            Modules.ALL,
             Commands::all,
             Map.of(),
             Clock.system(),
