@@ -8,7 +8,7 @@ import java.nio.file.Path;
 
 /**
  * The heavy libraries, which the launcher leaves off the class path: those for SQL, Parquet, the
- * disk tier, the GPU and clusters (decision 140). pom.xml lists them. Thread-safe.
+ * disk tier, the GPU and clusters (decision 139). pom.xml lists them. Thread-safe.
  */
 public final class DeferredJars {
   private static final String FOLDER = "hydrion.deferred.jars";

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.IntStream;
 
-/** The main figures of the last hour, for INFO.HISTORY (decision 166). Thread-safe. */
+/** The main figures of the last hour, for INFO.HISTORY (decision 165). Thread-safe. */
 public final class MetricHistory {
   public static final int PERIOD_MILLIS = 2000;
 

@@ -7,7 +7,7 @@
  * versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code
  * EventIndex} finds events by stream and by id. An {@code EventReader} reads pages of events with a
  * {@code RecordCursor}; a {@code EventFeed} delivers them to a subscriber. The {@code Scavenger}
- * compacts segments. {@code docs/decisions/0041} explains the file design.
+ * compacts segments. Decision 41 explains the file design.
  */
 @NullMarked
 package io.hydrion.module.event.store;

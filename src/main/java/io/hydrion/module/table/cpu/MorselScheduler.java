@@ -100,7 +100,7 @@ final class MorselScheduler {
   /**
    * A parallel query occupies all cores; without this, an event loop waits for a whole time slice.
    */
-  // Only latency depends on it: see decision 93.
+  // Only latency depends on it: see decision 57.
   private void offerCore() {
     if (query.threads() > 1) {
       Thread.yield();

@@ -13,7 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The functions of regular expressions: RE2/J, with the bounds that it lacks (decision 151). */
+/** The functions of regular expressions: RE2/J, with the bounds that it lacks (decision 25). */
 final class RegexCall extends Evaluator {
   /** The most characters of a pattern, with its counted repetitions written out. */
   private static final int SIZE_MAX = 2000;

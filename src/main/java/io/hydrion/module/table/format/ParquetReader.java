@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads Apache Parquet files with flat columns. Hardwood parses the metadata and decodes the
- * numbers; every length is checked here before it allocates (decision 146).
+ * numbers; every length is checked here before it allocates (decision 145).
  */
 final class ParquetReader implements TableFile {
   static final String MAGIC = "PAR1";

@@ -38,7 +38,7 @@ public final class CodecCommands {
             .run(TableAccess.refusing((request, out) -> run(request, true))));
   }
 
-  /** AUTO means the CPU, because copies would use up most of the gain (decision 94). */
+  /** AUTO means the CPU, because copies would use up most of the gain (decision 56). */
   private static boolean wantsGpu(Request request) {
     if (request.argc() == 3) {
       return false;

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A TABLE.SQL that changes the table at its first key. The rows are computed without locks, from a
- * snapshot of all its keys; after a conflicting change, that is repeated (decision 149).
+ * snapshot of all its keys; after a conflicting change, that is repeated (decision 148).
  */
 final class SqlChanges {
   private static final int FIRST = 2;

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A literal and a parameter are not typed by the same rules. So this takes only what means the
  * same either way, and can't fail: one SELECT of one table, whose WHERE is a conjunction of columns
- * compared with values of their own types. See decision 156.
+ * compared with values of their own types. See decision 57.
  */
 record Parameterized(String text, List<String> parameters) {
   private static final int LENGTH_MAX = 4096;

@@ -22,7 +22,7 @@ import org.apache.calcite.sql.SqlWithItem;
 
 /**
  * The part of Calcite's grammar that we implement. Calcite expands or drops much of the rest before
- * we see a plan, so it is refused in the syntax tree (decision 194).
+ * we see a plan, so it is refused in the syntax tree (decision 152).
  */
 final class SupportedSyntax {
   /** Most functions have no kind of their own yet; {@link Scalars} refuses the unknown ones. */

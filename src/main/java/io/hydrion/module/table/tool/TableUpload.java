@@ -40,7 +40,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a file as TABLE.LOAD would, and sends its rows in pieces of Arrow (decision 147). A new or
+ * Reads a file as TABLE.LOAD would, and sends its rows in pieces of Arrow (decision 145). A new or
  * replaced table is built under another key, which expires if the upload stops.
  */
 public final class TableUpload {

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Statements that Calcite by itself would read differently from DuckDB (decision 193). */
+/** Statements that Calcite by itself would read differently from DuckDB (decision 152). */
 class DialectTest {
   private static final String TABLES =
       "WITH t(a, b) AS (VALUES (1, 5), (2, 0), (3, 5), (4, 7)), u(a, c) AS (VALUES (1, 1), (9, 2))"
