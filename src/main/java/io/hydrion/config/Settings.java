@@ -167,6 +167,11 @@ public final class Settings implements SettingsView {
     return threads > 0 ? threads : Runtime.getRuntime().availableProcessors();
   }
 
+  /** How many event loops serve clients on this machine: half, unless io-threads names a number. */
+  public int localIoThreads() {
+    return get(IO_THREADS) > 0 ? ioThreads() : Math.ceilDiv(ioThreads(), 2);
+  }
+
   /**
    * CONFIG GET: name and value in turn for every directive that matches a pattern, once each. For a
    * pattern without wildcards the reply has the name as requested; hidden directives are only found

@@ -202,7 +202,9 @@ public final class Server implements AutoCloseable {
       engine.context.audit().start();
       server =
           new RespServer(
-              engine.backend(), WarmUp.ownsCurrentThread() ? "hydrion-warm" : "hydrion-io");
+              engine.backend(),
+              WarmUp.ownsCurrentThread() ? "hydrion-warm" : "hydrion-io",
+              isProcess ? settings.localIoThreads() : settings.ioThreads());
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
       engine.tls.start();
       server.listen();

@@ -101,7 +101,11 @@ final class WarmUp implements AutoCloseable {
         try {
           CURRENT.set(this);
           isRunning = true;
-          serve(directory);
+          for (int last : List.of(1, 4, rounds)) {
+            if (awaitIdle()) {
+              serve(Files.createTempDirectory(directory, null), Math.min(last, rounds));
+            }
+          }
         } finally {
           isRunning = false;
           FileDisk.deleteTemporary(directory);
@@ -112,7 +116,11 @@ final class WarmUp implements AutoCloseable {
     }
   }
 
-  private void serve(Path directory) throws IOException {
+  /**
+   * Runs the rounds up to this one on a new server. The first servers are short-lived, so that the
+   * profiles also have the branches that only new threads and empty shards take.
+   */
+  private void serve(Path directory, int lastRound) throws IOException {
     String password = UUID.randomUUID().toString();
     Server server =
         Server.start(
@@ -125,7 +133,7 @@ final class WarmUp implements AutoCloseable {
             NativeMemory.open());
     try (server;
         WarmUpTraffic traffic = new WarmUpTraffic(server.port(), password)) {
-      for (int round = 1; round <= rounds && rest(REST_MILLIS); round++) {
+      for (int round = roundsDone + 1; round <= lastRound && rest(REST_MILLIS); round++) {
         for (int step = 0; step < traffic.steps(); step++) {
           if (!awaitIdle()) {
             return;

@@ -180,10 +180,10 @@ public final class SimulatedSockets {
   // ---- RESP
 
   @Replaces(RespServer.class)
-  public static RespServer construct(Backend backend, String threadName) {
+  public static RespServer construct(Backend backend, String threadName, int localThreads) {
     current().sockets.backend = backend;
     current().sockets.worker = backend.newWorker();
-    return new RespServer(backend, threadName);
+    return new RespServer(backend, threadName, localThreads);
   }
 
   @Replaces(RespServer.class)

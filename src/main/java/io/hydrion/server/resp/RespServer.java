@@ -97,15 +97,16 @@ public final class RespServer implements AutoCloseable {
   private volatile long nextPingMillis = Long.MAX_VALUE;
   private final AtomicLong pings = new AtomicLong();
 
-  /** Creates the event loops, whose threads have this name; {@link #listen} accepts connections. */
-  public RespServer(Backend backend, String threadName) {
+  /**
+   * Creates the event loops, whose threads have this name; {@link #listen} accepts connections.
+   *
+   * @param localThreads how many of them serve clients on this machine
+   */
+  public RespServer(Backend backend, String threadName, int localThreads) {
     this.backend = backend;
     settings = backend.settings();
     transport = Transports.of(settings.get(TRANSPORT));
-    int threads = settings.ioThreads();
-    loops =
-        new MultiThreadIoEventLoopGroup(
-            threads, new DefaultThreadFactory(threadName), transport.handlers());
+    loops = new EventLoops(settings.ioThreads(), localThreads, threadName, transport.handlers());
     acceptor = acceptorBeside(loops, transport);
     for (EventExecutor loop : loops) {
       Worker worker = backend.newWorker();
