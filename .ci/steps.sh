@@ -71,14 +71,19 @@ junit() {
   counting_tests env --default-signal JAVA_HOME="$java_home" mvn -B -ntp surefire:test -Dgroups="$1" "${@:2}"
 }
 
-# Runs Redis's own suite with the options of redis-tcl.
-redis_tcl() {
+# Runs a command that ends with a line "NAME: N passed, N failed, N skipped", and counts those.
+counting_summary() {
   local status=0 passed failed skipped
-  ./hydrion build
-  src/test/compat/redis-tcl "$@" | tee "$work/$step.out" || status=$?
-  read -r passed failed skipped < <(grep -a '^tcl: ' "$work/$step.out" | tr -c '0-9\n' ' ')
+  "$@" | tee "$work/$step.out" || status=$?
+  read -r passed failed skipped < <(grep -aE '^[a-z]+: [0-9]+ passed' "$work/$step.out" | tr -c '0-9\n' ' ')
   count "$passed" "$failed" "$skipped"
   return "$status"
+}
+
+# Runs Redis's own suite with the options of redis-tcl.
+redis_tcl() {
+  ./hydrion build
+  counting_summary src/test/compat/redis-tcl "$@"
 }
 
 # Runs a cluster under faults, with the options of benchmarks/cluster.

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect a job named hydrion that scrapes /metrics of each node.
-# See docs/monitoring.md.
+# See docs/operate/monitoring.md.
 groups:
   - name: hydrion
     rules:
@@ -102,7 +102,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports a shard that is down"
-          description: Start its nodes. See docs/disasters.md.
+          description: Start its nodes. See docs/operate/disasters.md.
       - alert: HydrionClusterAtRisk
         expr: >-
           redis_cluster_quorum_tolerance{job="hydrion"} == 0

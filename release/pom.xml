@@ -2,8 +2,8 @@
 <!--
   What users get. Both commands build the server first; .mvn/maven.config leaves its tests out.
 
-    mvn -f release install             the library, into the local repository (docs/embedding.md)
-    mvn -f release package -Parchive   target/hydrion-VERSION.tar.gz (docs/installing.md)
+    mvn -f release install             the library, into the local repository (docs/start/embed.md)
+    mvn -f release package -Parchive   target/hydrion-VERSION.tar.gz (docs/start/install.md)
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"

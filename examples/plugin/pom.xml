@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Plug-ins for Hydrion; docs/plugins.md explains them. First run: mvn -f release install -->
+<!-- Plug-ins for Hydrion; docs/guides/plugins.md explains them. First run: mvn -f release install -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">

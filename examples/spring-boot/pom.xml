@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A web application whose tests need no container; docs/embedding.md explains them.
+<!-- A web application whose tests need no container; docs/guides/spring.md explains them.
      First run: mvn -f release install. Then: mvn -f examples/spring-boot test, with -Pboot-3 for Spring Boot 3.5. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  The library for applications; see docs/embedding.md. `mvn -f release install` builds it.
+  The library for applications; see docs/start/embed.md. `mvn -f release install` builds it.
   Its jars contain their dependencies under io.hydrion.shaded, and its installed POM names none.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"

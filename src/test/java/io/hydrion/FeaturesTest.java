@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** docs/features.md names a test for each feature. */
+/** docs/internals/features.md names a test for each feature. */
 class FeaturesTest {
   /** A table's row, without its head; the group is the last cell. */
   private static final Pattern ROW = Pattern.compile("(?m)^\\| (?!feature \\|).*\\| (.*) \\|$");
@@ -28,7 +28,7 @@ class FeaturesTest {
       sources = Stream.concat(own, examples).collect(groupingBy(path -> "" + path.getFileName()));
     }
     List<String> cells =
-        ROW.matcher(Files.readString(Path.of("docs/features.md")))
+        ROW.matcher(Files.readString(Path.of("docs/internals/features.md")))
             .results()
             .flatMap(row -> Stream.of(row.group(1).split(", ")))
             .toList();

@@ -98,7 +98,7 @@ class LocalDeploymentTest {
     }
   }
 
-  /** The example in docs/cluster.md. */
+  /** The example in docs/guides/spring.md. */
   @Test
   void embeddedClient_reachesTheNewPrimary() {
     try (var cluster = LocalDeployment.builder().shards(3).replicas(1).start()) {

@@ -332,7 +332,7 @@ class ClusterRestartTest {
   private void upgradeAsDocumented(Server server) throws Exception {
     List<String> steps =
         Pattern.compile("(?s)```sh\n(.*?)```")
-            .matcher(Files.readString(Path.of("docs/operations.md")))
+            .matcher(Files.readString(Path.of("docs/operate/upgrade.md")))
             .results()
             .map(block -> block.group(1))
             .toList();

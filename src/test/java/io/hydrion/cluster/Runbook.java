@@ -21,7 +21,7 @@ import redis.clients.jedis.Jedis;
 
 /** Runs the commands of the page on disasters, as they stand there. */
 final class Runbook {
-  private static final Path PAGE = Path.of("docs/disasters.md");
+  private static final Path PAGE = Path.of("docs/operate/disasters.md");
 
   private Runbook() {}
 

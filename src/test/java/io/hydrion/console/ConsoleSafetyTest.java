@@ -56,7 +56,7 @@ class ConsoleSafetyTest extends ConsoleFixture {
   @Test
   void browsingUserOfTheGuide_findsStores_andCannotStopOthers() throws IOException {
     String line =
-        Files.readAllLines(Path.of("docs/console.md")).stream()
+        Files.readAllLines(Path.of("docs/start/console.md")).stream()
             .filter(each -> each.startsWith("ACL SETUSER support"))
             .findFirst()
             .orElseThrow();

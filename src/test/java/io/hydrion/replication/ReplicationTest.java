@@ -569,7 +569,10 @@ public class ReplicationTest {
     }
   }
 
-  /** The steps of docs/tour.md, while a client counts: it moves on when Redis refuses a write. */
+  /**
+   * The steps of docs/guides/migrate.md, while a client counts: it moves on when Redis refuses a
+   * write.
+   */
   @Test
   @Integration
   void movingFromRedisUnderLoad_losesNothing() throws Exception {

@@ -26,7 +26,7 @@ public record ClusterHealth(
       withoutLeader(
           "This node does not reach a leader, which needs a majority of the voters. They may be"
               + " serving beyond a broken network: ask another node. Start those that are down."
-              + " If they are lost for good, read docs/disasters.md.");
+              + " If they are lost for good, read docs/operate/disasters.md.");
 
   /** For nodes in one process, which need no leader. */
   public static final ClusterHealth LOCAL =

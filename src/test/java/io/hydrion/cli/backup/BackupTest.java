@@ -6,12 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.cli.BackupTool;
-import io.hydrion.cli.ImportTool;
-import io.hydrion.cli.Keygen;
-import io.hydrion.cli.Main;
-import io.hydrion.cli.RestoreTool;
-import io.hydrion.cli.client.Tool;
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
@@ -27,7 +21,6 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -561,50 +554,6 @@ class BackupTest extends Deployments {
     assertFails(restore(target.port(), "--key-file", other), "key");
     assertSucceeds(restore(target.port(), "--key-file", key));
     assertThat(content(target)).isEqualTo(content(source));
-  }
-
-  @Test
-  @Integration
-  void commandsOfTheDocumentation_work() throws Exception {
-    Hydrion source = server();
-    call(source, "SET a 1");
-    Files.createDirectory(directory.resolve("backups"));
-    Files.createDirectory(directory.resolve("keys"));
-    List<String> commands =
-        Files.readAllLines(Path.of("docs/operations.md")).stream()
-            .filter(
-                line ->
-                    line.matches(
-                        "(./hydrion (backup|restore|import|keygen)|redis-cli -h \\S+ info) .*"))
-            .map(line -> line.replaceAll(" +#.*", ""))
-            .toList();
-    assertThat(commands).hasSizeGreaterThanOrEqualTo(10);
-    for (String command : commands) {
-      if (command.startsWith("redis-cli")) {
-        assertThat(direct(source.port(), command.split(" ", 4)[3])).startsWith("# ");
-        continue;
-      }
-      Hydrion target = command.contains("10.0.1.1") ? server() : source;
-      List<String> words =
-          Stream.of(
-                  command
-                      .replace("--host 10.0.0.1", "--port " + source.port())
-                      .replace("--host 10.0.1.1", "--port " + target.port())
-                      .replace("10.0.2.1:6379", "127.0.0.1:" + source.port())
-                      .split(" "))
-              .map(word -> word.startsWith("/") ? directory + word : word)
-              .toList();
-      byte[] typed = Bytes.of(command.contains("--idle-seconds") ? "" : "\n");
-      Tool tool =
-          switch (words.get(1)) {
-            case "backup" -> new BackupTool(out);
-            case "restore" -> new RestoreTool(out);
-            case "import" -> new ImportTool(out, new ByteArrayInputStream(typed));
-            default -> new Keygen(out);
-          };
-      assertSucceeds(Main.run(tool, words.subList(2, words.size())));
-      assertThat(call(target, "GET a")).isEqualTo("1");
-    }
   }
 
   @Test

@@ -139,7 +139,7 @@ public final class GossipSimulation {
     return new Cost(took, bytes * 1000 / (took + RUMOR_MILLIS) / nodes.size());
   }
 
-  /** Prints a row of the table in docs/cluster.md for each number of nodes. */
+  /** Prints a row of a table for each number of nodes. */
   public static void main(String[] sizes) {
     Configurator.setRootLevel(Level.ERROR);
     for (String size : sizes) {

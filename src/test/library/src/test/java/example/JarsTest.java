@@ -92,7 +92,7 @@ class JarsTest {
 
   @TestFactory
   Stream<DynamicTest> missingPart_isNamedAsInTheGuide() throws Exception {
-    String guide = Files.readString(Path.of("../../../docs/embedding.md"));
+    String guide = Files.readString(Path.of("../../../docs/start/embed.md"));
     return EnumSet.complementOf(EnumSet.of(Part.TLS)).stream() // the JDK stands in for that
         .map(part -> dynamicTest(part.name(), () -> isNamed(part, guide)));
   }

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Parses a path by recursive descent; docs/json.md has the syntax. */
+/** Parses a path by recursive descent; docs/guides/json.md has the syntax. */
 final class PathParser {
   /** How deep filters and parentheses may be nested. */
   private static final int NESTING_MAX = 16;

@@ -16,7 +16,7 @@ final class Driver {
   static final String FOLDER = "hydrion.gpu.folder";
 
   private static final String NOT_BUILT =
-      "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/tables.md";
+      "the kernels are not compiled: run ./hydrion build gpu and restart; see docs/guides/gpu.md";
 
   /** The JVM tries to initialize a class only once, so the reason has to be remembered. */
   @GuardedBy("Driver.class")

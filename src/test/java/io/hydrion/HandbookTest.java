@@ -1,0 +1,106 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The links and the quoted code of the documentation; src/test/docs/run runs its examples. */
+class HandbookTest {
+  private static final Pattern CODE = Pattern.compile("(?ms)^```.*?^```$|`[^`\n]*`");
+  private static final Pattern LINK = Pattern.compile("\\]\\((?!https?:)([^)\\s]+)\\)");
+  private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)");
+  private static final Pattern MENTION = Pattern.compile("\\bdocs/[\\w/-]+\\.md");
+  private static final Pattern EXAMPLE_CLASS =
+      Pattern.compile("(?s)```java\n(package example;.*?\nclass (\\w+).*?)```");
+
+  private static List<Path> files(String suffix, String... roots) throws IOException {
+    List<Path> all = new ArrayList<>();
+    for (String root : roots) {
+      try (Stream<Path> files = Files.walk(Path.of(root))) {
+        files
+            .filter(Files::isRegularFile)
+            .filter(file -> file.toString().endsWith(suffix))
+            .forEach(all::add);
+      }
+    }
+    return all;
+  }
+
+  private static List<String> links(Path page) throws IOException {
+    String prose = CODE.matcher(Files.readString(page)).replaceAll("");
+    return LINK.matcher(prose).results().map(link -> link.group(1)).toList();
+  }
+
+  private static boolean resolves(Path page, String link) throws IOException {
+    String[] parts = link.split("#", 2);
+    Path target = parts[0].isEmpty() ? page : page.resolveSibling(parts[0]);
+    return Files.exists(target) && (parts.length == 1 || anchors(target).contains(parts[1]));
+  }
+
+  private static List<String> anchors(Path page) throws IOException {
+    return HEADING
+        .matcher(Files.readString(page))
+        .results()
+        .map(heading -> heading.group(1).toLowerCase(Locale.ROOT))
+        .map(title -> title.replaceAll("[^\\w -]", "").replace(' ', '-'))
+        .toList();
+  }
+
+  @Test
+  void links_leadToFilesAndHeadings() throws IOException {
+    List<String> broken = new ArrayList<>();
+    String[] roots = {
+      "README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", "docs", "benchmarks"
+    };
+    for (Path page : files(".md", roots)) {
+      for (String link : links(page)) {
+        if (!resolves(page, link)) {
+          broken.add(page + ": " + link);
+        }
+      }
+    }
+    assertThat(broken).isEmpty();
+  }
+
+  @Test
+  void pagesThatCodeAndMessagesName_exist() throws IOException {
+    List<Path> missing = new ArrayList<>();
+    for (Path file : files("", "src/main", "conf")) {
+      MENTION
+          .matcher(Files.readString(file, StandardCharsets.ISO_8859_1))
+          .results()
+          .map(mention -> Path.of(mention.group()))
+          .filter(Files::notExists)
+          .forEach(missing::add);
+    }
+    assertThat(missing).isEmpty();
+  }
+
+  /** Only then are their examples run. */
+  @Test
+  void guides_areInTheIndex_andLinkToNoDecision() throws IOException {
+    Path index = Path.of("docs/README.md");
+    List<Path> listed = links(index).stream().map(index::resolveSibling).toList();
+    for (Path page : files(".md", "docs/start", "docs/guides", "docs/operate")) {
+      assertThat(listed).contains(page);
+      assertThat(links(page)).as("%s", page).noneMatch(link -> link.contains("decisions"));
+    }
+  }
+
+  @Test
+  void springGuide_quotesTheExampleProject() throws IOException {
+    var quoted = EXAMPLE_CLASS.matcher(Files.readString(Path.of("docs/guides/spring.md")));
+    assertThat(quoted.find()).isTrue();
+    assertThat(Path.of("examples/spring-boot/src/test/java/example", quoted.group(2) + ".java"))
+        .hasContent(quoted.group(1));
+  }
+}
