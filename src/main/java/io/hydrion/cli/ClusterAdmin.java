@@ -12,6 +12,7 @@ import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Spelling;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -36,6 +37,7 @@ import picocli.CommandLine.Parameters;
     name = "cluster",
     sortOptions = false,
     description = {
+      "Shows the state of a cluster, removes a node, or repairs the cluster.",
       "status: shows the nodes of a cluster, with their slots, and slots on their way.",
       "leave: the server gives its slots to the other nodes, and leaves the cluster.",
       "recover: goes on with the nodes that answer, also if they are no majority. Replicas replace"
@@ -44,6 +46,7 @@ import picocli.CommandLine.Parameters;
           + " cluster."
     })
 public final class ClusterAdmin extends Tool {
+  private static final List<String> TASKS = List.of("status", "leave", "recover", "reimport");
   private static final int TIMEOUT_MILLIS = 5000;
 
   private static final int SETTLE_POLLS = 200;
@@ -83,8 +86,8 @@ public final class ClusterAdmin extends Tool {
 
   @Override
   protected @Nullable String validate() {
-    if (!List.of("status", "leave", "recover", "reimport").contains(task)) {
-      return "no task " + task;
+    if (!TASKS.contains(task)) {
+      return "no task " + task + Spelling.suggestion(task, TASKS);
     } else if (task.equals("reimport") == (file == null)) {
       return "reimport needs a FILE, and other tasks take none";
     }

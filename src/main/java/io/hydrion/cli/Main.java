@@ -1,31 +1,35 @@
 package io.hydrion.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_COMMAND_LIST;
 
 import io.hydrion.cli.client.Tool;
+import io.hydrion.config.DirectiveManual;
 import io.hydrion.module.event.tool.Stress;
 import io.hydrion.module.table.tool.GpuTool;
 import io.hydrion.module.table.tool.TableTool;
 import io.hydrion.util.Version;
+import io.hydrion.util.text.Spelling;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The program that the launcher starts. */
 @Command(name = "hydrion", scope = ScopeType.INHERIT, exitCodeOnInvalidInput = 1)
 @SuppressWarnings("UnusedVariable") // picocli reads the options
 public final class Main {
-  @Option(
-      names = {"-h", "--help"},
-      usageHelp = true,
-      scope = ScopeType.INHERIT,
-      description = "shows this")
+  @Option(names = "--help", usageHelp = true, scope = ScopeType.INHERIT, description = "shows this")
   private boolean isHelp;
 
   @Option(
@@ -52,6 +56,15 @@ public final class Main {
         && words.stream().noneMatch(List.of("-h", "--help", "-v", "--version")::contains)) {
       System.exit(serve.run());
     }
+    System.exit(execute(commandLine(serve), words));
+  }
+
+  /** All tools, for their help. */
+  public static CommandLine commandLine() {
+    return commandLine(new Serve(System.out, System.err, System.in, List.of(), Map.of()));
+  }
+
+  private static CommandLine commandLine(Serve serve) {
     PrintStream out = System.out;
     Tool[] tools = {
       serve,
@@ -71,14 +84,44 @@ public final class Main {
       new ClusterAdmin(out),
       new Completion(out)
     };
-    System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
+    CommandLine line = commandLine(out, tools);
+    CommandLine server = requireNonNull(line.getSubcommands().get("server"));
+    server.getHelpSectionMap().put(SECTION_KEY_COMMAND_LIST, help -> DirectiveManual.help());
+    return line;
   }
 
   /** Runs one tool with these arguments, and returns the exit status. */
   public static int run(Tool tool, List<String> args) {
     Stream<String> name = Stream.of(tool.getClass().getAnnotation(Command.class).name());
-    return commandLine(tool.out(), tool)
-        .execute(Stream.concat(name, args.stream()).toArray(String[]::new));
+    return execute(commandLine(tool.out(), tool), Stream.concat(name, args.stream()).toList());
+  }
+
+  /** As in redis-cli, {@code -h} names a host, unless it stands alone. */
+  private static int execute(CommandLine line, List<String> words) {
+    String[] args = words.toArray(String[]::new);
+    if (args.length <= 2 && words.getLast().equals("-h")) {
+      args[args.length - 1] = "--help";
+    }
+    return line.execute(args);
+  }
+
+  /** Prints what is wrong with the arguments, and what was probably meant or else the usage. */
+  private static int explain(ParameterException problem) {
+    CommandLine line = problem.getCommandLine();
+    String suggestion = "";
+    if (problem instanceof UnmatchedArgumentException unknown) {
+      String word = unknown.getUnmatched().getFirst().split("=", 2)[0];
+      Set<String> names =
+          word.startsWith("-")
+              ? line.getCommandSpec().optionsMap().keySet()
+              : line.getSubcommands().keySet();
+      suggestion = Spelling.suggestion(word, names);
+    }
+    line.getErr().println(problem.getMessage() + suggestion);
+    if (suggestion.isEmpty()) {
+      line.usage(line.getErr());
+    }
+    return line.getCommandSpec().exitCodeOnInvalidInput();
   }
 
   private static CommandLine commandLine(PrintStream out, Tool... tools) {
@@ -92,6 +135,7 @@ public final class Main {
     PrintWriter writer = new PrintWriter(out, true, UTF_8);
     return line.setCaseInsensitiveEnumValuesAllowed(true)
         .setExpandAtFiles(false)
+        .setParameterExceptionHandler((problem, args) -> explain(problem))
         .setOut(writer)
         .setErr(writer);
   }

@@ -52,7 +52,7 @@ import picocli.CommandLine.Command;
     footer = {
       "Examples:",
       "  hydrion server conf/hydrion.conf",
-      "  hydrion server --port 7777 --maxmemory 1gb --maxmemory-policy allkeys-lru",
+      "  hydrion server --port 7777 --maxmemory 1gb --maxmemory-policy allkeys-adaptive",
       "  echo 'maxmemory 128mb' | hydrion server -",
       "  hydrion server --dev     (a small server for a developer's machine)"
     })
@@ -104,7 +104,7 @@ final class Serve extends Tool {
     Logger log = LogManager.getLogger(Serve.class);
     long pid = ProcessHandle.current().pid();
     log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
-    config.warnings().forEach(log::warn);
+    config.warnings().forEach(LogManager.getLogger(Config.class)::warn);
     try (Server server = Server.listen(settings)) {
       Path pidFile = writePid(settings, pid, log);
       handleSignals(server, log);
@@ -139,10 +139,10 @@ final class Serve extends Tool {
           Runtime.getRuntime().maxMemory());
       return 1;
     } catch (UncheckedIOException e) {
-      log.warn("{}", OsErrors.textWithFile(requireNonNull(e.getCause())));
+      log.error("{}", OsErrors.textWithFile(requireNonNull(e.getCause())));
       return 1;
     } catch (IOException e) {
-      log.warn("{}", OsErrors.textWithFile(e));
+      log.error("{}", OsErrors.textWithFile(e));
       return 1;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

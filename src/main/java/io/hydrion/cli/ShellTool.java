@@ -14,15 +14,9 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Stack;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IParameterPreprocessor;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.ArgSpec;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -30,12 +24,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "cli",
     sortOptions = false,
-    preprocessor = ShellTool.HostOption.class,
     description = {
       "Runs commands on a server: the one given, those on standard input, or those typed at a"
           + " prompt.",
-      "It follows the redirects of a cluster. -h HOST is --host HOST. The exit status is 1 after an"
-          + " error."
+      "It follows the redirects of a cluster. The exit status is 1 after an error."
     })
 public final class ShellTool extends Tool {
   @Option(names = "-n", description = "a database's number or a store's name")
@@ -65,23 +57,6 @@ public final class ShellTool extends Tool {
     super(out);
     this.err = err;
     this.in = in;
-  }
-
-  /** Reads {@code -h HOST} as redis-cli does; alone, {@code -h} is the help of all tools. */
-  static final class HostOption implements IParameterPreprocessor {
-    @Override
-    @SuppressWarnings("JdkObsolete") // picocli's signature
-    public boolean preprocess(
-        Stack<String> words, CommandSpec tool, ArgSpec none, Map<String, Object> info) {
-      for (int i = words.size() - 1; i > 0 && words.get(i).startsWith("-"); i--) {
-        if (words.get(i).equals("-h")) {
-          words.set(i, "--host");
-        }
-        OptionSpec option = tool.optionsMap().get(words.get(i));
-        i -= option == null ? 0 : option.arity().min();
-      }
-      return false;
-    }
   }
 
   @Override

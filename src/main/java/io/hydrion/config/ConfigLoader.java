@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.CLUSTER_FILE_NODE;
 import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.LOG_FORMAT;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.SHARDS_MAX;
@@ -15,7 +16,9 @@ import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
+import io.hydrion.util.text.FileGlob;
 import io.hydrion.util.text.Glob;
+import io.hydrion.util.text.Spelling;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessMode;
@@ -117,6 +120,10 @@ final class ConfigLoader {
     List<String> arguments = line.arguments();
     if (directive == null) {
       applyUnknown(line);
+    } else if (directive == LOG_FORMAT && NewerDirectives.isValkeysLogFormat(arguments)) {
+      warnings.add(
+          describe("log-format", line.origin())
+              + " has a value of Valkey's and no effect: here that is logfile-format");
     } else if (directive.statement()) {
       applyStatement(directive, line);
     } else if (!directive.multiArgument() && arguments.size() != 1) {
@@ -154,6 +161,10 @@ final class ConfigLoader {
       ignored.add(describe(name, line.origin()) + " is obsolete");
       return;
     }
+    if (NewerDirectives.isOfMissingModule(name) && line.words().size() >= 2) {
+      warnings.add(describe(name, line.origin()) + " is for a module that Hydrion does not have");
+      return;
+    }
     if (name.indexOf('.') >= 0) {
       throw fault(
           line,
@@ -162,7 +173,13 @@ final class ConfigLoader {
               : "Module Configuration detected without loadmodule directive or no ApplyConfig"
                   + " call: aborting");
     }
-    throw fault(line, "Bad directive or wrong number of arguments");
+    int sign = name.indexOf('=');
+    throw fault(
+        line,
+        "Bad directive or wrong number of arguments"
+            + (sign > 0 && Directive.find(name.substring(0, sign)) != null
+                ? ". Write a blank instead of '='."
+                : Spelling.suggestion(name, Directive.names())));
   }
 
   private void applyStatement(Directive<?> directive, SourceLine line) {

@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -82,6 +83,15 @@ public final class Directive<T> {
     return this;
   }
 
+  /**
+   * Adds choices that Redis 8.0 lacks. Its error for a wrong choice, which lists the others, stays
+   * as it is.
+   */
+  Directive<T> alsoAccepts(String... choices) {
+    ((Kind.Choice) kind).add(choices);
+    return this;
+  }
+
   public Directive<T> immutable() {
     mutability = Mutability.IMMUTABLE;
     return this;
@@ -145,6 +155,13 @@ public final class Directive<T> {
   /** All directives in the table's order. */
   public static List<Directive<?>> all() {
     return Index.ALL;
+  }
+
+  /** All names and aliases, in the table's order. */
+  static List<String> names() {
+    return all().stream()
+        .flatMap(row -> Stream.concat(Stream.of(row.name), Stream.ofNullable(row.alias)))
+        .toList();
   }
 
   /** The values of a class's public fields, which must all be static directives. */
@@ -274,6 +291,7 @@ public final class Directive<T> {
 
     private static List<Directive<?>> collect() {
       List<Directive<?>> rows = new ArrayList<>(declaredIn(Directives.class));
+      rows.addAll(NewerDirectives.ALL);
       ServiceLoader.load(Provider.class, Directive.class.getClassLoader())
           .forEach(provider -> rows.addAll(provider.directives()));
       for (int i = 0; i < rows.size(); i++) {

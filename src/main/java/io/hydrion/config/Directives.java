@@ -32,7 +32,7 @@ import java.util.Set;
 
 /**
  * The directives of the core, Redis's and Hydrion's own, each with its type: name, bounds and
- * default are Redis's. Sizes are in bytes; {@code conf/hydrion.conf} explains each directive.
+ * default are Redis's. Sizes are in bytes; {@link DirectiveManual} has the meanings.
  */
 public final class Directives {
   /*
@@ -171,7 +171,15 @@ public final class Directives {
   public static final Directive<String> PIDFILE = textOrNone("pidfile").immutable().writtenFile();
   public static final Directive<LogLevel> LOGLEVEL =
       choice(
-          "loglevel", LogLevel.class, "notice", "debug", "verbose", "notice", "warning", "nothing");
+              "loglevel",
+              LogLevel.class,
+              "notice",
+              "debug",
+              "verbose",
+              "notice",
+              "warning",
+              "nothing")
+          .alsoAccepts("info=notice", "warn=warning", "error");
   public static final Directive<String> LOGFILE = text("logfile", "").immutable().writtenFile();
   public static final Directive<LogFormat> LOGFILE_FORMAT =
       choice("logfile-format", LogFormat.class, "plain", "plain", "ecs").immutable().hiddenName();
@@ -211,7 +219,7 @@ public final class Directives {
   public static final Directive<Integer> WATCHDOG_PERIOD =
       integer("watchdog-period", 0, INT_MAX, 0).hiddenName().accepted();
   public static final Directive<Boolean> HIDE_USER_DATA_FROM_LOG =
-      bool("hide-user-data-from-log", "no").refused();
+      bool("hide-user-data-from-log", "no");
   public static final Directive<Boolean> ALWAYS_SHOW_LOGO =
       bool("always-show-logo", "no").immutable();
   public static final Directive<Boolean> SET_PROC_TITLE =
@@ -318,7 +326,10 @@ public final class Directives {
   public static final Directive<Long> BUSY_REPLY_THRESHOLD =
       number("busy-reply-threshold", 0, LONG_MAX, 5000).alias("lua-time-limit");
   public static final Directive<Boolean> LUA_ENABLE_DEPRECATED_API =
-      bool("lua-enable-deprecated-api", "no").immutable().hiddenName();
+      bool("lua-enable-deprecated-api", "no")
+          .alias("lua-enable-insecure-api")
+          .immutable()
+          .hiddenName();
 
   // ---- memory
 
@@ -327,17 +338,18 @@ public final class Directives {
   public static final Directive<Long> WORK_MEMORY = unsignedBytes("work-memory", 0, LONG_MAX, 0);
   public static final Directive<MaxmemoryPolicy> MAXMEMORY_POLICY =
       choice(
-          "maxmemory-policy",
-          MaxmemoryPolicy.class,
-          "noeviction",
-          "volatile-lru",
-          "volatile-lfu",
-          "volatile-random",
-          "volatile-ttl",
-          "allkeys-lru",
-          "allkeys-lfu",
-          "allkeys-random",
-          "noeviction");
+              "maxmemory-policy",
+              MaxmemoryPolicy.class,
+              "noeviction",
+              "volatile-lru",
+              "volatile-lfu",
+              "volatile-random",
+              "volatile-ttl",
+              "allkeys-lru",
+              "allkeys-lfu",
+              "allkeys-random",
+              "noeviction")
+          .alsoAccepts("allkeys-adaptive");
   public static final Directive<String> STORAGE_ENGINE =
       text("storage-engine", "rocksdb").immutable().hiddenName();
   public static final Directive<String> TIER_DIRNAME =
@@ -515,8 +527,10 @@ public final class Directives {
 
   // ---- replication
 
-  public static final Directive<String> MASTERUSER = textOrNone("masteruser").sensitiveValue();
-  public static final Directive<String> MASTERAUTH = textOrNone("masterauth").sensitiveValue();
+  public static final Directive<String> MASTERUSER =
+      textOrNone("masteruser").alias("primaryuser").sensitiveValue();
+  public static final Directive<String> MASTERAUTH =
+      textOrNone("masterauth").alias("primaryauth").sensitiveValue();
   public static final Directive<Boolean> REPL_DISABLE_TCP_NODELAY =
       bool("repl-disable-tcp-nodelay", "no").stored();
   public static final Directive<Boolean> REPL_DISKLESS_SYNC = bool("repl-diskless-sync", "yes");
@@ -537,6 +551,7 @@ public final class Directives {
       textOrNone("replica-announce-ip").alias("slave-announce-ip");
   public static final Directive<String> REPL_DISKLESS_LOAD =
       choice("repl-diskless-load", "disabled", "disabled", "on-empty-db", "swapdb")
+          .alsoAccepts("flushdb", "flush-before-load")
           .notWhileLoading()
           .stored();
   public static final Directive<Integer> REPLICA_PRIORITY =

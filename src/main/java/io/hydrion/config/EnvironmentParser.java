@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.Spelling;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -51,13 +52,22 @@ final class EnvironmentParser {
       }
       Directive<?> directive = directiveOf(key);
       if (directive == null) {
-        warn.accept("Environment variable " + key + " names no directive and is ignored");
+        warn.accept(
+            "Environment variable " + key + " names no directive and is ignored" + suggestion(key));
       } else if (isServiceAddress(directive, variable.getValue())) {
         warn.accept("Environment variable " + key + " is a service's address and is ignored");
       } else {
         read(key, directive, variable.getValue(), consumer);
       }
     }
+  }
+
+  private static String suggestion(String key) {
+    List<String> known =
+        Directive.names().stream()
+            .map(name -> name.toUpperCase(Locale.ROOT).replace('-', '_'))
+            .toList();
+    return Spelling.suggestion(key.substring(PREFIX.length()), known).replace(" '", " '" + PREFIX);
   }
 
   private static boolean isForeign(String suffix) {

@@ -53,6 +53,11 @@ abstract class Kind {
   /** The value as CONFIG GET shows it. */
   abstract String format(Object value);
 
+  /** Which values there are, for the manual. */
+  String type() {
+    return "text";
+  }
+
   /** Whether the directive takes any number of arguments, or one that is split. */
   boolean multiArgument() {
     return false;
@@ -113,6 +118,11 @@ abstract class Kind {
     @Override
     String format(Object value) {
       return (Boolean) value ? "yes" : "no";
+    }
+
+    @Override
+    String type() {
+      return "yes | no";
     }
   }
 
@@ -202,6 +212,22 @@ abstract class Kind {
       }
     }
 
+    @Override
+    String type() {
+      long least = Math.max(min, floor);
+      long most = Math.min(max, ceiling);
+      boolean isBounded = most > 0 && most < Integer.MAX_VALUE / 1000;
+      return switch (notation) {
+        case DECIMAL ->
+            isBounded
+                ? "integer, " + least + " to " + most
+                : least > 0 ? "integer, at least " + least : "integer";
+        case OCTAL -> "octal number";
+        case MEMORY -> least > 1 ? "bytes, at least " + CNumbers.formatMemory(least) : "bytes";
+        case MEMORY_OR_PERCENT -> "bytes or percentage";
+      };
+    }
+
     private static BadValue outOfBounds(String min, String max) {
       return new BadValue("argument must be between " + min + " and " + max + " inclusive");
     }
@@ -251,6 +277,11 @@ abstract class Kind {
       return percent < 0 ? bytes.parse(args, current) : new MemoryShare(percent);
     }
 
+    @Override
+    String type() {
+      return "bytes or percentage";
+    }
+
     static Long bytes(Object value) {
       return value instanceof MemoryShare share ? share.bytes() : (Long) value;
     }
@@ -273,9 +304,15 @@ abstract class Kind {
   /** One of several names, stored as the String shown for it. */
   static final class Choice extends Kind {
     private final Map<String, String> shown = new LinkedHashMap<>();
+    private final List<String> listed;
 
     /** The choices in order; {@code name=shown} means that one is shown as another. */
     Choice(String... choices) {
+      add(choices);
+      listed = List.copyOf(shown.keySet());
+    }
+
+    void add(String... choices) {
       for (String choice : choices) {
         int sign = choice.indexOf('=');
         shown.put(
@@ -288,9 +325,14 @@ abstract class Kind {
     Object parse(List<String> args, Object current) throws BadValue {
       String value = args.size() == 1 ? shown.get(args.getFirst().toLowerCase(Locale.ROOT)) : null;
       if (value == null) {
-        throw unknownName(shown.keySet());
+        throw unknownName(listed);
       }
       return value;
+    }
+
+    @Override
+    String type() {
+      return String.join(" | ", shown.keySet());
     }
 
     @Override

@@ -87,6 +87,8 @@ import io.hydrion.security.limits.RateLimiter;
 import io.hydrion.security.tls.Tls;
 import io.hydrion.server.Backend;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicies;
 import io.hydrion.store.policy.RedisPolicy;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.SeededHash;
@@ -336,19 +338,7 @@ public final class Engine implements AutoCloseable {
     context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));
     context.flags().listenToSettings();
-    settings.addListener(
-        () ->
-            context
-                .keyspace()
-                .stores()
-                .setServerPolicy(
-                    new RedisPolicy(
-                        settings.get(MAXMEMORY_POLICY),
-                        settings.get(LFU_LOG_FACTOR),
-                        settings.get(LFU_DECAY_TIME))),
-        MAXMEMORY_POLICY,
-        LFU_LOG_FACTOR,
-        LFU_DECAY_TIME);
+    settings.addListener(this::choosePolicy, MAXMEMORY_POLICY, LFU_LOG_FACTOR, LFU_DECAY_TIME);
     settings.addListener(
         () -> context.keyspace().slabs().setZeroing(settings.get(SECURE_DELETE)), SECURE_DELETE);
     settings.addListener(this::estimateHitRate, MAXMEMORY, MAXMEMORY_POLICY);
@@ -369,6 +359,20 @@ public final class Engine implements AutoCloseable {
     persistence.rdbSaver().start();
     persistence.durability().aofRewriter().start();
     persistence.durability().applySettings();
+  }
+
+  private void choosePolicy() {
+    Settings settings = context.settings();
+    Stores stores = context.keyspace().stores();
+    MaxmemoryPolicy kind = settings.get(MAXMEMORY_POLICY);
+    if (kind != MaxmemoryPolicy.ALLKEYS_ADAPTIVE) {
+      stores.setServerPolicy(
+          new RedisPolicy(kind, settings.get(LFU_LOG_FACTOR), settings.get(LFU_DECAY_TIME)),
+          () -> settings.get(MAXMEMORY));
+    } else if (stores.serverPolicy() instanceof RedisPolicy) { // else it keeps what it has learnt
+      stores.setServerPolicy(
+          EvictionPolicies.create(EvictionPolicies.DEFAULT), () -> settings.get(MAXMEMORY));
+    }
   }
 
   private void estimateHitRate() {

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
 import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.HIDE_USER_DATA_FROM_LOG;
 import static io.hydrion.config.Directives.HTTP_PORT;
 import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.TLS_PORT;
@@ -159,6 +160,16 @@ public final class Server implements AutoCloseable {
     }
   }
 
+  /** {@link ServerLog} hides it, but an embedded server writes to the log of its host. */
+  private static void refuseToHideUserData(Settings settings) {
+    String refusal = "an embedded server cannot honour 'hide-user-data-from-log'";
+    if (settings.get(HIDE_USER_DATA_FROM_LOG)) {
+      throw HIDE_USER_DATA_FROM_LOG.error(refusal);
+    }
+    settings.onChange(
+        HIDE_USER_DATA_FROM_LOG, now -> now.get(HIDE_USER_DATA_FROM_LOG) ? refusal : null);
+  }
+
   /** The parts of a server, which have neither ports nor files yet. */
   static Engine newEngine(
       Settings settings,
@@ -187,6 +198,9 @@ public final class Server implements AutoCloseable {
       boolean isProcess,
       @Nullable MetadataQuorum quorum,
       @Nullable VirtualMemory memory) {
+    if (!isProcess) {
+      refuseToHideUserData(settings);
+    }
     Thread preload = RespServer.preload(settings);
     Disk disk;
     Engine engine;

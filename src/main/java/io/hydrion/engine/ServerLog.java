@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.HIDE_USER_DATA_FROM_LOG;
 import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 import static io.hydrion.config.Directives.LOGFILE_MAX_AGE;
@@ -8,14 +9,17 @@ import static io.hydrion.config.Directives.LOGFILE_MAX_SIZE;
 import static io.hydrion.config.Directives.LOGLEVEL;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.config.value.LogLevel;
 import io.hydrion.security.audit.LogTags;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import io.hydrion.util.time.Clock;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.core.Appender;
@@ -24,6 +28,7 @@ import org.apache.logging.log4j.core.LogEvent;
 import org.apache.logging.log4j.core.appender.ConsoleAppender;
 import org.apache.logging.log4j.core.appender.RollingFileAppender;
 import org.apache.logging.log4j.core.appender.rewrite.RewriteAppender;
+import org.apache.logging.log4j.core.appender.rewrite.RewritePolicy;
 import org.apache.logging.log4j.core.config.AppenderRef;
 import org.apache.logging.log4j.core.config.Configuration;
 import org.apache.logging.log4j.core.config.Configurator;
@@ -37,7 +42,11 @@ import org.apache.logging.log4j.core.filter.AbstractFilter;
 import org.apache.logging.log4j.core.filter.CompositeFilter;
 import org.apache.logging.log4j.core.impl.ContextDataFactory;
 import org.apache.logging.log4j.core.impl.Log4jLogEvent;
+import org.apache.logging.log4j.message.Message;
+import org.apache.logging.log4j.message.ParameterizedMessage;
+import org.apache.logging.log4j.message.SimpleMessage;
 import org.apache.logging.log4j.util.StringMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Configures the process's log by loglevel, logfile-format and logfile, for a server that has the
@@ -45,6 +54,7 @@ import org.apache.logging.log4j.util.StringMap;
  */
 public final class ServerLog {
   private static final int QUEUE_LENGTH = 8192;
+  private static final int CAUSES_MAX = 8;
 
   /** The property that says which role the server has: M for a primary, S for a replica. */
   private static final String ROLE = "hydrion.role";
@@ -114,7 +124,7 @@ public final class ServerLog {
               new LogRotationPolicy(
                   settings.get(LOGFILE_MAX_SIZE), settings.get(LOGFILE_MAX_AGE) * 1000L));
     }
-    tagWithClients(config);
+    tagWithClients(config, settings);
   }
 
   private static AppenderComponentBuilder sink(ConfigurationBuilder<?> builder, Settings settings) {
@@ -166,12 +176,14 @@ public final class ServerLog {
   }
 
   /** Adds the thread's client to each event, before that goes to the thread of the log. */
-  private static void tagWithClients(Configuration config) {
+  private static void tagWithClients(Configuration config, Settings settings) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
     Filter[] filters = {new WarmUpFilter(), new RepeatedFaultFilter(Clock.system())};
     Filter wanted = CompositeFilter.createFilters(filters);
+    RewritePolicy policy =
+        event -> tag(settings.get(HIDE_USER_DATA_FROM_LOG) ? withoutUserData(event) : event);
     Appender tagging =
-        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, wanted);
+        RewriteAppender.createAppender("tagging", "true", next, config, policy, wanted);
     tagging.start();
     config.addAppender(tagging);
     config.getRootLogger().removeAppender("async");
@@ -184,6 +196,37 @@ public final class ServerLog {
     return fields.isEmpty()
         ? event
         : new Log4jLogEvent.Builder(event).setContextData(fields).build();
+  }
+
+  @SuppressWarnings("deprecation") // getFormat: nothing else gives the pattern of any message
+  private static LogEvent withoutUserData(LogEvent event) {
+    if (Config.class.getName().equals(event.getLoggerName())) {
+      return event; // its warnings quote only the names of directives
+    }
+    Message message = event.getMessage();
+    String text = message.getFormattedMessage();
+    Object[] parameters = message.getParameters();
+    if (parameters != null && Arrays.stream(parameters).anyMatch(UserData.class::isInstance)) {
+      text =
+          ParameterizedMessage.format(
+              message.getFormat(),
+              Arrays.stream(parameters).map(p -> p instanceof UserData ? "..." : p).toArray());
+    }
+    return new Log4jLogEvent.Builder(event)
+        .setMessage(new SimpleMessage(Printable.withoutQuotes(text)))
+        .setThrown(withoutMessages(event.getThrown(), CAUSES_MAX))
+        .build();
+  }
+
+  /** The classes and stack traces of an exception and its causes. */
+  private static @Nullable Throwable withoutMessages(@Nullable Throwable thrown, int causes) {
+    if (thrown == null || causes < 0) {
+      return null;
+    }
+    Throwable bare =
+        new Throwable(thrown.getClass().getName(), withoutMessages(thrown.getCause(), causes - 1));
+    bare.setStackTrace(thrown.getStackTrace());
+    return bare;
   }
 
   /** Says from now on whether the server is a replica. */
@@ -208,6 +251,7 @@ public final class ServerLog {
       case VERBOSE -> Level.DEBUG;
       case NOTICE -> Level.INFO;
       case WARNING -> Level.WARN;
+      case ERROR -> Level.ERROR;
       case NOTHING -> Level.OFF;
     };
   }

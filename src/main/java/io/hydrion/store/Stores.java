@@ -19,6 +19,7 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -172,7 +173,7 @@ public final class Stores {
 
   /** The bytes that the stores hold besides their keys. */
   public long overhead() {
-    long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum()};
+    long[] sum = {all.stream().mapToLong(NamedStore::overhead).sum() + serverPolicy.memory()};
     all.forEach(store -> sum[0] += store.curve() instanceof MissRatioCurve of ? of.memory() : 0);
     sum[0] += serverCurve instanceof MissRatioCurve of ? of.memory() : 0;
     if (tier instanceof Tier open) {
@@ -187,8 +188,36 @@ public final class Stores {
     return serverPolicy;
   }
 
-  public void setServerPolicy(EvictionPolicy value) {
+  /**
+   * Changes the policy of the databases that have none of their own.
+   *
+   * @param limit gives maxmemory, in bytes; 0: none
+   */
+  public void setServerPolicy(EvictionPolicy value, LongSupplier limit) {
+    value.attach(
+        new EvictionPolicy.Store() {
+          @Override
+          public long keys() {
+            return sumShared(Partition::size);
+          }
+
+          @Override
+          public long bytes() {
+            long most = limit.getAsLong();
+            return Math.min(sumShared(Partition::memory), most > 0 ? most : Long.MAX_VALUE);
+          }
+        });
     serverPolicy = value;
+  }
+
+  /** Adds up a figure of the databases that have the server's policy, without their locks. */
+  private long sumShared(ToLongFunction<Partition> of) {
+    long sum = 0;
+    for (int database = 0; database < databases; database++) {
+      NamedStore store = of(database);
+      sum += store == null || store.ownPolicy() == null ? keyspace.sum(database, of) : 0;
+    }
+    return sum;
   }
 
   /**

@@ -104,7 +104,7 @@ class CheckConfigTest {
       textBlock =
           """
           prot 1                                | Bad directive
-          hide-user-data-from-log yes           | cannot honour
+          socket-mark-id 7                      | cannot honour
           rename-command nothing x              | No such command
           user app on +nothing                  | Error in user declaration
           store a policy best                   | must be one of

@@ -429,7 +429,7 @@ class MainTest {
   void unknownCommand_isStatus1() throws Exception {
     launch("srever");
     assertThat(exitStatus()).isEqualTo(1);
-    assertThat(output()).contains("'srever'", "Did you mean: hydrion server");
+    assertThat(output()).contains("'srever'", "Did you mean 'server'?");
   }
 
   @Test

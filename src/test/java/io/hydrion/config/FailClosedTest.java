@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.engine.Server;
 import io.hydrion.testing.LogLines;
 import java.io.IOException;
@@ -42,7 +43,12 @@ class FailClosedTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"hide-user-data-from-log, yes", "bind-source-addr, 10.0.0.1", "socket-mark-id, 7"})
+  @CsvSource({
+    "bind-source-addr, 10.0.0.1",
+    "socket-mark-id, 7",
+    "unixsocketgroup, app",
+    "tls-auto-reload-interval, 60"
+  })
   void missingSafeguard_stopsTheStart_andCannotBeSet(String name, String value) {
     assertThatThrownBy(() -> Config.builder().set(name, value).build())
         .isInstanceOf(ConfigException.class)
@@ -53,6 +59,17 @@ class FailClosedTest {
     assertThat(settings.set("hz", "20", name, value)).startsWith("ERR CONFIG SET failed");
     assertThat(settings.text(directive)).isEqualTo(directive.defaultText());
     assertThat(settings.get(Directives.HZ)).isEqualTo(10);
+  }
+
+  @Test
+  void embeddedServer_refusesToHideUserData_sinceTheLogIsItsHosts() {
+    Config.Builder config = Config.builder().set("port", "0");
+    try (Hydrion server = Hydrion.start(config.build())) {
+      assertThat(TestServers.settings(server).set("hide-user-data-from-log", "yes"))
+          .contains("cannot honour");
+    }
+    Config hiding = config.set("hide-user-data-from-log", "yes").build();
+    assertThatThrownBy(() -> Hydrion.start(hiding).close()).hasMessageContaining("cannot honour");
   }
 
   @Test

@@ -11,23 +11,25 @@ import picocli.CommandLine.Option;
 
 /** How a tool reaches a server, or any node of a cluster. */
 public final class ConnectionOptions {
-  @Option(names = "--host", description = "default: ${DEFAULT-VALUE}")
+  @Option(
+      names = {"-h", "--host"},
+      description = "the server; default: ${DEFAULT-VALUE}")
   public String host = "127.0.0.1";
 
   @Option(
       names = {"-p", "--port"},
-      description = "default: ${DEFAULT-VALUE}")
+      description = "its port; default: ${DEFAULT-VALUE}")
   public int port = 6379;
 
   @Option(names = "--user", description = "an ACL user")
   public @Nullable String user;
 
   @Option(
-      names = {"-a", "--password"},
+      names = {"-a", "--pass", "--password"},
       description = "default: $HYDRION_REQUIREPASS")
   public @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
 
-  @Mixin private TlsOptions tls = new TlsOptions();
+  @Mixin public TlsOptions tls = new TlsOptions();
 
   /** What is wrong with the options; null: nothing. */
   public @Nullable String validate() {

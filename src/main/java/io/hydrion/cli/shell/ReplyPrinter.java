@@ -24,7 +24,7 @@ public final class ReplyPrinter {
 
   private static final Pattern REPORT =
       Pattern.compile(
-          "(INFO|LOLWUT|TABLE\\.EXPLAIN) .*|(CLIENT|CLUSTER) (INFO|LIST|NODES)"
+          "(INFO|LOLWUT|TABLE\\.EXPLAIN) .*|(CLIENT|CLUSTER) (INFO|LIST|NODES|MOVES|PROBLEMS)"
               + "|(MEMORY|LATENCY) (DOCTOR|GRAPH|MALLOC-STATS)");
   private static final Pattern QUERY = Pattern.compile("TABLE\\.((QUERY|SQL)(_RO)?|CURSOR)");
   private static final Pattern NUMERIC = Pattern.compile("[IF](32|64).*|DECIMAL.*");
@@ -56,7 +56,8 @@ public final class ReplyPrinter {
     out.flush();
   }
 
-  void print(List<String> command, Object reply) {
+  /** Prints the reply to a command. */
+  public void print(List<String> command, Object reply) {
     if (reply instanceof ReplyError error) {
       error(error.message());
     } else if (isRaw) {

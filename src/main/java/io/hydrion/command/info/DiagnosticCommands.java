@@ -37,6 +37,7 @@ public final class DiagnosticCommands {
         memory(),
         row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
             .trait(CommandTrait.BINDS_CONNECTION)
+            .complexity("O(1), but it slows every command down")
             .summary("Streams every command that the server runs.")
             .run(this::monitor));
   }

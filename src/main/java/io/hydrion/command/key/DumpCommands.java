@@ -28,6 +28,7 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.UserData;
 import java.util.List;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -178,7 +179,7 @@ public final class DumpCommands {
                   .limitObjects(MemoryCheck.valueBytesMax(request)))
           .readValueWithElementsUpTo(request.memory().elementLengthMax());
     } catch (RdbFormatException corrupt) {
-      LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());
+      LOG.warn("RESTORE of a bad payload: {}", new UserData(String.valueOf(corrupt.getMessage())));
       throw new CommandError("ERR Bad data format");
     }
     store(request, entry, draft, options, ttl);

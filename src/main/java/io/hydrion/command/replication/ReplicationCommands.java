@@ -82,6 +82,7 @@ public final class ReplicationCommands {
             .summary("Hands the role of the primary over to one of its replicas.")
             .run(this::failOver),
         row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES)
+            .complexity("O(N), N = keys")
             .summary("Sends a snapshot of all databases, and then all changes.")
             .run(
                 (request, out) -> {
@@ -90,6 +91,7 @@ public final class ReplicationCommands {
                   }
                 }),
         row("PSYNC", -3, "server", "2.8.0", SYNCHRONIZES, "replicationid offset")
+            .complexity("O(N), N = changes sent, or keys for a full sync")
             .summary("Sends all changes since an earlier connection, or as SYNC does.")
             .run(this::synchronize));
   }

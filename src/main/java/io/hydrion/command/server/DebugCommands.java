@@ -35,6 +35,7 @@ import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
@@ -70,6 +71,7 @@ public final class DebugCommands {
   public List<CommandDefinition> table() {
     return List.of(
         row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED)
+            .complexity("by subcommand")
             .summary("Provides tools for testing the server.")
             .syscmd()
             .run(this::debug));
@@ -332,7 +334,7 @@ public final class DebugCommands {
     } else if (text.isEmpty()) {
       out.error("ERR Not a listpack encoded object.");
     } else {
-      LOG.warn("DEBUG LISTPACK: {}", text);
+      LOG.warn("DEBUG LISTPACK: {}", new UserData(text.toString()));
       out.simple("Listpack structure printed on stdout");
     }
   }

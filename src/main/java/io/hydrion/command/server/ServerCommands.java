@@ -56,6 +56,7 @@ public final class ServerCommands {
             .history("6.2.0", "mode SYNC")
             .run(ServerCommands::flush),
         row("LOLWUT", -1, "server", "5.0.0", READONLY | FAST, "[VERSION version]")
+            .complexity("O(1)")
             .summary("Draws a picture and shows the server's version.")
             .run(ServerCommands::lolwut),
         module(),

@@ -38,6 +38,7 @@ public final class HyperLogLogCommands {
               .run(HyperLogLogCommands::pfcount),
           row("PFDEBUG", 3, "hyperloglog", "2.8.9", WRITE | DENYOOM | ADMIN, "subcommand key")
               .keys(2, 2, 1, "RW ACCESS")
+              .complexity("O(1)")
               .summary("Provides tools for testing HyperLogLogs.")
               .syscmd()
               .run(HyperLogLogCommands::pfdebug),

@@ -6,5 +6,6 @@ public enum LogLevel {
   VERBOSE,
   NOTICE,
   WARNING,
+  ERROR,
   NOTHING
 }

@@ -9,6 +9,7 @@ public enum MaxmemoryPolicy {
   ALLKEYS_LRU(true, true, false),
   ALLKEYS_LFU(true, false, true),
   ALLKEYS_RANDOM(true, false, false),
+  ALLKEYS_ADAPTIVE(true, false, false),
   NOEVICTION(false, false, false);
 
   private final boolean allKeys;

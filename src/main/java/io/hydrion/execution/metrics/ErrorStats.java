@@ -1,6 +1,7 @@
 package io.hydrion.execution.metrics;
 
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -64,7 +65,9 @@ public final class ErrorStats {
     LOG.warn(
         "Errorstats stopped adding new errors: there are too many codes, which scripts may have"
             + " made up. CONFIG RESETSTAT turns them on again.");
-    LOG.warn("Current errors code list: {}", Printable.line(String.join(", ", byCode().keySet())));
+    LOG.warn(
+        "Current errors code list: {}",
+        new UserData(Printable.line(String.join(", ", byCode().keySet()))));
     byCode.clear();
     byCode.put(DISABLED, new AtomicLong(1));
   }

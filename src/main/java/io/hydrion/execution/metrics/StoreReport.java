@@ -8,16 +8,12 @@ import io.hydrion.store.Stores;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The settings and statistics of a store, as STORE.INFO shows them. */
 public final class StoreReport {
@@ -31,12 +27,6 @@ public final class StoreReport {
   private static final String ESTIMATE = "estimated_hit_ratio_";
 
   private static final Pattern NUMBER = Pattern.compile("\\d+(\\.\\d+)?");
-  private static final Set<String> COUNTERS =
-      Stream.concat(
-              Arrays.stream(NamedStore.Count.values()).map(Enum::name),
-              Arrays.stream(DiskTier.Count.values()).map(count -> TIER + count))
-          .map(name -> name.toLowerCase(Locale.ROOT))
-          .collect(Collectors.toUnmodifiableSet());
 
   private StoreReport() {}
 
@@ -55,17 +45,13 @@ public final class StoreReport {
     of(store)
         .forEach(
             (field, value) -> {
-              String help = field + " of STORE.INFO";
-              boolean isShared = field.startsWith(TIER);
-              String metric = (isShared ? "" : "store_") + field;
-              String[] owner = isShared ? new String[0] : new String[] {"store", name};
-              if (COUNTERS.contains(field)) {
-                out.sample(MetricFamily.counter(metric, help), value, owner);
-              } else if (field.startsWith(ESTIMATE)) {
+              if (field.startsWith(ESTIMATE)) {
                 String scale = field.substring(ESTIMATE.length(), field.length() - 1);
                 out.sample(Metric.STORE_ESTIMATED_HIT_RATIO, value, "store", name, "scale", scale);
               } else if (NUMBER.matcher(value.toString()).matches()) {
-                out.sample(MetricFamily.gauge(metric, help), value, owner);
+                StoreMetric metric = StoreMetric.valueOf(field.toUpperCase(Locale.ROOT));
+                String[] owner = metric.isShared() ? new String[0] : new String[] {"store", name};
+                out.sample(metric, value, owner);
               } else if (options.contains(field)) {
                 labels.addAll(List.of(field, value.toString()));
               }

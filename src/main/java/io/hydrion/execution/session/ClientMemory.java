@@ -11,6 +11,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import io.hydrion.util.time.Clock;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -393,15 +394,12 @@ public final class ClientMemory {
 
   private void evict(Holder holder) {
     Session session = holder.session;
+    String name = session.labels().name();
     LOG.warn(
         "Evicting client: id={} addr={} name={} tot-mem={}",
         session.id(),
         session.address(),
-        Printable.line(
-            session
-                .labels()
-                .name()
-                .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
+        new UserData(Printable.line(name.substring(0, Math.min(name.length(), LOGGED_NAME_MAX)))),
         holder.bytes);
     session.cutOff();
     stopCounting(session);

@@ -27,6 +27,7 @@ import io.hydrion.store.tier.TierException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -421,7 +422,7 @@ public final class KeyspaceLoader
   public void dropKey() {
     unlock();
     if (isWanted && ++skipped <= SKIPPED_LOGGED_MAX) {
-      LOG.info("skipping empty key: {}", quoted(keyBytes, 0, keyLength));
+      LOG.info("skipping empty key: {}", new UserData(quoted(keyBytes, 0, keyLength)));
     }
   }
 

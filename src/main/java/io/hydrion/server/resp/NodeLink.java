@@ -19,6 +19,7 @@ import io.hydrion.server.Backend;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -304,7 +305,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   /** Fails at once, so that nothing else that has been received counts as a reply. */
   private void abandon(String why) {
-    LOG.warn("This node cannot forward commands to {}: {}", node, Printable.line(why));
+    LOG.warn(
+        "This node cannot forward commands to {}: {}", node, new UserData(Printable.line(why)));
     fail();
     close();
   }

@@ -11,7 +11,7 @@ public final class BuiltInPolicies implements EvictionPolicy.Provider {
   @Override
   public List<String> names() {
     return Stream.concat(
-            Stream.of(EvictionPolicies.DEFAULT, "fifo", "lfu", "lru", "session", "ttl"),
+            Stream.of("fifo", "lfu", "lru", "session", "ttl"),
             Arrays.stream(MaxmemoryPolicy.values())
                 .map(kind -> kind.name().toLowerCase(Locale.ROOT).replace('_', '-')))
         .toList();

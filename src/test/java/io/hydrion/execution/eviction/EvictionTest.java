@@ -12,6 +12,8 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.Reservation;
 import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.util.List;
@@ -180,5 +182,28 @@ class EvictionTest {
     }
     assertThat(client.pipeline(calls)).hasSize(calls.length).containsOnly("OK");
     assertThat(engine.context().keyspace().memory()).isLessThan(2_200_000);
+  }
+
+  @Test
+  void adaptivePolicy_keepsWhatIsUsedOften_throughAScan() {
+    assertThat(
+            client.call(
+                "CONFIG", "SET", "maxmemory-policy", "allkeys-adaptive", "maxmemory", "2mb"))
+        .isEqualTo("OK");
+    Stores stores = engine.context().keyspace().stores();
+    EvictionPolicy policy = stores.serverPolicy();
+    for (int round = 0; round < 10; round++) {
+      fill(client, "hot", 100);
+      fill(client, round + "cold", 500);
+    }
+    client.call("CONFIG", "SET", "lfu-log-factor", "5");
+    assertThat(stores.serverPolicy()).isSameAs(policy);
+    fill(client, "scan", 4000); // twice what fits
+    assertThat((List<?>) client.call("KEYS", "hot*")).hasSizeGreaterThan(80);
+    assertThat((Long) client.call("DBSIZE")).isBetween(1000L, 2100L);
+    assertThat(stores.overhead()).as("the sketch counts").isGreaterThan(4000);
+    assertThat(client.call("OBJECT", "FREQ", "scan3999")).isInstanceOf(Long.class);
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+    assertThat(stores.overhead()).isZero();
   }
 }

@@ -67,9 +67,11 @@ public final class EventCommands {
                     + FIELDS
                     + " "
                     + CONDITION
-                    + " [<EVENT data "
+                    + " [EVENT data "
                     + FIELDS
-                    + "> [...]]")
+                    + " [EVENT data "
+                    + FIELDS
+                    + " ...]]")
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = events")
             .summary("Appends events to a stream, all or none, and once if they have IDs.")
@@ -101,6 +103,7 @@ public final class EventCommands {
         row("EVENT.RESTORE", 2, WRITE | ADMIN | ALONE)
             .syntax("records")
             .complexity("O(N), N = records")
+            .syscmd()
             .summary("Appends events from a backup, with their versions, IDs and times.")
             .run(this::restore),
         row("EVENT.RETAIN", -2, WRITE | ALONE)

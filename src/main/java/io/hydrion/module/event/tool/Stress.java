@@ -1,8 +1,9 @@
 package io.hydrion.module.event.tool;
 
-import io.hydrion.cli.client.TlsOptions;
+import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.cli.client.Tool;
 import io.hydrion.module.event.client.EventClient;
+import io.hydrion.util.text.Spelling;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -11,6 +12,7 @@ import java.net.URISyntaxException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
@@ -32,10 +34,11 @@ import picocli.CommandLine.Parameters;
     description = {
       "Appends and reads events on a running server, by HTTP, gRPC or RESP.",
       "Each client waits for a reply before it goes on, and has a stream of its own, which is"
-          + " deleted in the end."
+          + " deleted in the end. For HTTP and gRPC, the port is 9080 by default."
     })
 public final class Stress extends Tool {
   private static final List<String> PROTOCOLS = List.of("http", "grpc", "resp");
+  private static final int HTTP_PORT = 9080;
   private static final int CONNECTIONS_MAX = 16;
   private static final double[] PERCENTILES = {50, 90, 99, 99.9, 100};
 
@@ -43,15 +46,6 @@ public final class Stress extends Tool {
 
   @Parameters(index = "0", paramLabel = "http|grpc|resp")
   private String protocol = "";
-
-  @Option(names = "--host", description = "default: ${DEFAULT-VALUE}")
-  private String host = "localhost";
-
-  @Option(names = "--port", description = "default: 9080, for RESP 6379")
-  private int port;
-
-  @Option(names = "--password", description = "the server's, when it has one")
-  private @Nullable String password;
 
   @Option(names = "--clients", description = "default: ${DEFAULT-VALUE}")
   private int clients = 50;
@@ -70,7 +64,7 @@ public final class Stress extends Tool {
               + " events of a stream; default: ${DEFAULT-VALUE}")
   private int reads;
 
-  @Mixin private TlsOptions tls = new TlsOptions();
+  @Mixin private ConnectionOptions server = new ConnectionOptions();
 
   private final Recorder appended = new Recorder(3);
   private final Recorder read = new Recorder(3);
@@ -89,11 +83,11 @@ public final class Stress extends Tool {
   @Override
   protected @Nullable String validate() {
     if (!PROTOCOLS.contains(protocol)) {
-      return "no protocol " + protocol;
+      return "no protocol " + protocol + Spelling.suggestion(protocol, PROTOCOLS);
     }
     return clients < 1 || size < 0 || reads < 0 || reads > 100 || !(seconds > 0)
         ? "an option has a value out of range"
-        : tls.validate();
+        : server.validate();
   }
 
   @Override
@@ -110,27 +104,28 @@ public final class Stress extends Tool {
   }
 
   private EventClient open() throws URISyntaxException, IOException {
-    String user = password == null ? null : ":" + password;
-    URI server =
+    String login = Objects.requireNonNullElse(server.user, "") + ":" + server.password;
+    boolean hasPort = spec().commandLine().getParseResult().hasMatchedOption("--port");
+    URI address =
         new URI(
-            protocol + (tls.isOn() ? "s" : ""),
-            user,
-            host,
-            port == 0 ? 9080 : port,
+            protocol + (server.tls.isOn() ? "s" : ""),
+            server.password == null ? null : login,
+            server.host,
+            hasPort ? server.port : HTTP_PORT,
             null,
             null,
             null);
     // With gRPC, many requests share a connection.
     return EventClient.open(
-        server,
+        address,
         protocol.equals("http") ? clients : Math.min(clients, CONNECTIONS_MAX),
-        tls.keys(),
-        tls.trust());
+        server.tls.keys(),
+        server.tls.trust());
   }
 
   private StressClient client(@Nullable EventClient shared, String stream) throws IOException {
     return shared == null
-        ? new StressClient.Resp(host, port == 0 ? 6379 : port, tls, password, stream)
+        ? new StressClient.Resp(server, stream)
         : new StressClient.Remote(shared, stream);
   }
 

@@ -1,13 +1,12 @@
 package io.hydrion.module.event.tool;
 
+import io.hydrion.cli.client.ConnectionOptions;
 import io.hydrion.cli.client.RespConnection;
-import io.hydrion.cli.client.TlsOptions;
 import io.hydrion.module.event.NewEvent;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.client.EventClient;
 import io.hydrion.module.event.store.EventStore;
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 
 /** A client that waits for each reply, with one stream of events that it fills and reads. */
 interface StressClient extends AutoCloseable {
@@ -55,9 +54,8 @@ interface StressClient extends AutoCloseable {
   record Resp(RespConnection connection, String stream) implements StressClient {
     private static final int TIMEOUT_MILLIS = 60_000;
 
-    Resp(String host, int port, TlsOptions tls, @Nullable String password, String stream)
-        throws IOException {
-      this(RespConnection.open(tls.network(), host, port, null, password, TIMEOUT_MILLIS), stream);
+    Resp(ConnectionOptions server, String stream) throws IOException {
+      this(server.connect(server.host, server.port, TIMEOUT_MILLIS), stream);
     }
 
     @Override

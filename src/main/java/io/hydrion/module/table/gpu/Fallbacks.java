@@ -3,6 +3,7 @@ package io.hydrion.module.table.gpu;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.module.table.gpu.GpuStatus.Cause;
 import io.hydrion.util.text.Printable;
+import io.hydrion.util.text.UserData;
 import io.hydrion.util.time.Clock;
 import java.util.EnumMap;
 import java.util.HashSet;
@@ -53,15 +54,14 @@ final class Fallbacks {
       unlogged++;
       return;
     }
-    String line =
-        "A query falls back from the GPU to the CPU: "
-            + Printable.line(why.getMessage())
-            + (unlogged == 0 ? "" : " (and " + unlogged + " since the last such line)");
+    String line = "A query falls back from the GPU to the CPU: {}{}";
+    UserData reason = new UserData(Printable.line(why.getMessage()));
+    String others = unlogged == 0 ? "" : " (and " + unlogged + " since the last such line)";
     unlogged = 0;
     if (why.fallback() == Cause.UNSUPPORTED || why.fallback() == Cause.BUSY) {
-      LOG.info("{}", line);
+      LOG.info(line, reason, others);
     } else {
-      LOG.warn("{}", line);
+      LOG.warn(line, reason, others);
     }
   }
 

@@ -101,6 +101,7 @@ public final class TableCommands {
             .syntax("key <NEW | REPLACE | APPEND> change")
             .keys(1, 1, 1, "RW UPDATE")
             .complexity("O(N), N = changed rows")
+            .syscmd()
             .summary("An internal command that repeats a logged change of a table.")
             .event("table.apply")
             .run(refusing(TableChanges::apply)),
@@ -119,7 +120,8 @@ public final class TableCommands {
             .summary("Deletes the rows of a table for which a condition is true.")
             .event("table.delete")
             .run(refusing(changes::delete)),
-        row("TABLE.EXPLAIN", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES)
+        row("TABLE.EXPLAIN", -3, "table", SINCE, READONLY | ALONE)
+            .syntax(KEYS + STAGES + " [DEVICE <AUTO | GPU | CPU>]")
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("O(N), N = stages")
             .summary("Returns how a query would be computed.")
@@ -187,6 +189,7 @@ public final class TableCommands {
         row("TABLE.SCAN", -4, "table", SINCE, READONLY | ALONE)
             .syntax("cursor <HASHES | JSON | KEYS> pattern [field [field ...]]")
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
+            .syscmd()
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),
         querying("TABLE.SQL", -4, SQL)

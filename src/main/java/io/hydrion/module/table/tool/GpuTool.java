@@ -2,7 +2,9 @@ package io.hydrion.module.table.tool;
 
 import io.hydrion.cli.client.Tool;
 import io.hydrion.module.table.gpu.SelfTest;
+import io.hydrion.util.text.Spelling;
 import java.io.PrintStream;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -11,7 +13,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "gpu",
     description =
-        "check: compares each kernel on this machine's GPU with the CPU, as a server does before it"
+        "Compares each kernel on this machine's GPU with the CPU, as a server does before it"
             + " uses the GPU. The exit status is 0 if it passes.")
 public final class GpuTool extends Tool {
   @Parameters(paramLabel = "check")
@@ -23,7 +25,9 @@ public final class GpuTool extends Tool {
 
   @Override
   protected @Nullable String validate() {
-    return task.equals("check") ? null : "no task " + task;
+    return task.equals("check")
+        ? null
+        : "no task " + task + Spelling.suggestion(task, List.of("check"));
   }
 
   @Override

@@ -41,18 +41,21 @@ class StressTest {
             .bind("127.0.0.1")
             .httpPort(0)
             .set("dir", directory.toString())
-            .set("requirepass", "p@ss:/word")
+            .set("requirepass", "other")
+            .set("user", "app", "on", ">p@ss:/word", "~*", "+@all")
             .build();
     try (Hydrion server = Hydrion.start(config)) {
       int port = protocol.equals("resp") ? server.port() : server.httpPort();
       int status =
           run(
               protocol,
-              "--host",
+              "-h",
               "127.0.0.1",
-              "--port",
+              "-p",
               "" + port,
-              "--password",
+              "--user",
+              "app",
+              "-a",
               "p@ss:/word",
               "--clients",
               "3",

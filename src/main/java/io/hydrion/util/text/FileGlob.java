@@ -1,6 +1,5 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
-import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -8,12 +7,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds the files that an {@code include} statement names by a glob pattern. */
-final class FileGlob {
+/** Finds the files that a glob pattern names, as in an {@code include} statement. */
+public final class FileGlob {
   private FileGlob() {}
 
   /** The files that match a pattern, sorted by name; possibly none. */
-  static List<Path> files(Path base, String pattern) throws IOException {
+  public static List<Path> files(Path base, String pattern) throws IOException {
     Path root = pattern.startsWith("/") ? Path.of("/") : base;
     List<Path> found = new ArrayList<>(List.of(root));
     for (String part : pattern.split("/", -1)) {

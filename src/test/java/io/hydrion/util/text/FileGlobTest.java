@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,0 +1,101 @@
+package io.hydrion.config;
+
+import static io.hydrion.config.DirectiveTypes.bool;
+import static io.hydrion.config.DirectiveTypes.bytes;
+import static io.hydrion.config.DirectiveTypes.choice;
+import static io.hydrion.config.DirectiveTypes.number;
+import static io.hydrion.config.DirectiveTypes.row;
+import static io.hydrion.config.DirectiveTypes.text;
+import static io.hydrion.config.DirectiveTypes.textOrNone;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+
+/**
+ * What Redis 8.8 and Valkey 9.1 have beyond Redis 8.0, and has no effect here. It is known so that
+ * their files work, and hidden so that {@code CONFIG GET *} does not offer it.
+ */
+final class NewerDirectives {
+  static final List<Directive<?>> ALL =
+      List.of(
+          // Safeguards.
+          textOrNone("unixsocketgroup").immutable().refused(),
+          count("tls-auto-reload-interval", 0).refused(),
+
+          // Features.
+          count("aof-load-corrupt-tail-max-size", 0).accepted(),
+          textOrNone("availability-zone").accepted(),
+          textOrNone("cluster-announce-client-ipv4").accepted(),
+          textOrNone("cluster-announce-client-ipv6").accepted(),
+          count("cluster-announce-client-port", 0).accepted(),
+          count("cluster-announce-client-tls-port", 0).accepted(),
+          words("cluster-slot-stats-enabled", "no").accepted(),
+          textOrNone("hash-seed").immutable().sensitiveValue().accepted(),
+          bool("key-memory-histograms", "no").accepted(),
+          choice("log-timestamp-format", "legacy", "legacy", "iso8601", "milliseconds").accepted(),
+          bool("mptcp", "no").immutable().accepted(),
+          choice("rdb-version-check", "strict", "strict", "relaxed").accepted(),
+          count("rdma-port", 0).accepted(),
+          bool("repl-mptcp", "no").immutable().accepted(),
+          count("slowlog-entry-max-argc", 32).accepted(),
+          count("slowlog-entry-max-string-len", 128).accepted(),
+
+          // The tuning of their internals.
+          count("active-defrag-cycle-us", 500).stored(),
+          count("array-slice-size", 4096).stored(),
+          count("array-sparse-kmax", 10).stored(),
+          count("array-sparse-kmin", 5).stored(),
+          count("cluster-blacklist-ttl", 60).stored(),
+          choice("cluster-config-save-behavior", "sync", "sync", "best-effort").stored(),
+          count("cluster-manual-failover-timeout", 5000).stored(),
+          count("cluster-message-gossip-perc", 10).stored(),
+          bytes("cluster-slot-migration-handoff-max-lag-bytes", 0, Long.MAX_VALUE, 1 << 20)
+              .stored(),
+          count("cluster-slot-migration-log-max-len", 1000).stored(),
+          count("cluster-slot-migration-max-archived-tasks", 32).stored(),
+          count("cluster-slot-migration-sync-buffer-drain-timeout", 60_000).stored(),
+          count("cluster-slot-migration-write-pause-timeout", 10_000).stored(),
+          textOrNone("debug-context").stored(),
+          bool("dual-channel-replication-enabled", "no").stored(),
+          bool("enable-debug-assert", "no").immutable().stored(),
+          bool("extended-redis-compatibility", "no").stored(),
+          bool("io-threads-always-active", "no").stored(),
+          bool("lazyexpire-nested-arbitrary-keys", "yes").stored(),
+          count("lookahead", 16).stored(),
+          count("min-io-threads-avoid-copy-reply", 7).stored(),
+          count("min-string-size-avoid-copy-reply", 16_384).stored(),
+          count("min-string-size-avoid-copy-reply-threaded", 65_536).stored(),
+          count("prefetch-batch-max-size", 16).stored(),
+          words("rdma-bind", "").stored(),
+          count("rdma-completion-vector", -1).immutable().stored(),
+          count("rdma-rx-size", 1 << 20).immutable().stored(),
+          text("slot-migration-max-failover-repl-bytes", "0").stored(), // bytes, or -1
+          bool("vset-force-single-threaded-execution", "no").stored());
+
+  static {
+    ALL.forEach(Directive::hiddenName);
+  }
+
+  private NewerDirectives() {}
+
+  private static Directive<Long> count(String name, long byDefault) {
+    return number(name, -1, Long.MAX_VALUE, byDefault);
+  }
+
+  private static Directive<Object> words(String name, String byDefault) {
+    return row(name, new ListKinds.Addresses(), byDefault, value -> value);
+  }
+
+  /** Whether a name is one of Redis's search or time series, which have dozens. */
+  static boolean isOfMissingModule(String name) {
+    return name.startsWith("search-") || name.startsWith("ts-");
+  }
+
+  /** Valkey's {@code log-format} is about the server's log, and ours about the append log. */
+  static boolean isValkeysLogFormat(List<String> arguments) {
+    return arguments.size() == 1
+        && Set.of("legacy", "logfmt", "json")
+            .contains(arguments.getFirst().toLowerCase(Locale.ROOT));
+  }
+}

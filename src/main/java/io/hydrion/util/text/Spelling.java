@@ -1,0 +1,56 @@
+package io.hydrion.util.text;
+
+import java.util.Collection;
+import java.util.Locale;
+
+/** Finds the name that a mistyped word was meant to be. */
+public final class Spelling {
+  private static final int EDITS_MAX = 3;
+
+  /** One edit is forgiven for each so many letters. */
+  private static final int LETTERS_PER_EDIT = 4;
+
+  private Spelling() {}
+
+  /** A question to append to an error, such as {@code . Did you mean 'port'?}; or nothing. */
+  public static String suggestion(String word, Collection<String> names) {
+    if (word.length() <= 2) {
+      return ""; // one edit turns it into anything
+    }
+    String typed = word.toLowerCase(Locale.ROOT);
+    int fewest = Math.clamp(typed.length() / LETTERS_PER_EDIT, 1, EDITS_MAX) + 1;
+    String question = "";
+    for (String name : names) {
+      if (Math.abs(name.length() - typed.length()) < fewest) {
+        int edits = edits(typed, name.toLowerCase(Locale.ROOT));
+        if (edits < fewest) {
+          fewest = edits;
+          question = ". Did you mean '" + name + "'?";
+        }
+      }
+    }
+    return question;
+  }
+
+  /** The optimal string alignment distance: to swap two neighbours is one edit. */
+  private static int edits(String a, String b) {
+    int[][] cost = new int[a.length() + 1][b.length() + 1];
+    for (int i = 0; i <= a.length(); i++) {
+      for (int j = 0; j <= b.length(); j++) {
+        if (i == 0 || j == 0) {
+          cost[i][j] = i + j;
+          continue;
+        }
+        int replacing = cost[i - 1][j - 1] + (a.charAt(i - 1) == b.charAt(j - 1) ? 0 : 1);
+        cost[i][j] = Math.min(replacing, Math.min(cost[i - 1][j], cost[i][j - 1]) + 1);
+        if (i > 1
+            && j > 1
+            && a.charAt(i - 1) == b.charAt(j - 2)
+            && a.charAt(i - 2) == b.charAt(j - 1)) {
+          cost[i][j] = Math.min(cost[i][j], cost[i - 2][j - 2] + 1);
+        }
+      }
+    }
+    return cost[a.length()][b.length()];
+  }
+}

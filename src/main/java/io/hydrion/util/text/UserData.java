@@ -1,0 +1,12 @@
+package io.hydrion.util.text;
+
+/**
+ * A parameter of a log message that may hold a key, a value, or the name of a client or a user.
+ * With {@code hide-user-data-from-log}, it is left out, and so is all that stands in single quotes.
+ */
+public record UserData(String text) {
+  @Override
+  public String toString() {
+    return text;
+  }
+}

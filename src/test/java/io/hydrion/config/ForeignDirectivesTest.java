@@ -1,0 +1,114 @@
+package io.hydrion.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.testing.Integration;
+import io.hydrion.testing.Program;
+import io.hydrion.testing.RealRedis;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What other servers have in their files is known here, and what nobody has is corrected. */
+class ForeignDirectivesTest {
+  @TempDir Path directory;
+
+  /** A new server's value of a directive is one that starts ours. */
+  private void accept(String name, String value) {
+    assertThat(Directive.find(name)).as(name).isNotNull();
+    if (!value.isEmpty()) {
+      Config unused = Config.builder().baseDirectory(directory).set(name, value).build();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"redis-8.8", "valkey-9.1"})
+  void recordedDirectives_areKnown(String server) throws IOException {
+    List<String> lines =
+        Files.readAllLines(Path.of("src/test/resources/directives", server + ".txt"));
+    assertThat(lines).hasSizeGreaterThan(200);
+    for (String line : lines) {
+      if (!line.startsWith("#")) {
+        String[] words = (line + " ").split(" ", 2);
+        accept(words[0], words[1].strip());
+      }
+    }
+  }
+
+  @Integration
+  @ParameterizedTest
+  @EnumSource(names = {"REDIS_SERVER", "VALKEY_SERVER"})
+  void directivesOfALiveServer_areKnown(Program program) throws Exception {
+    int port = RealRedis.freePort();
+    try (RealRedis server = RealRedis.startProgram(program, directory, port, "--port", "" + port)) {
+      List<String> pairs = server.call("CONFIG", "GET", "*");
+      assertThat(pairs).hasSizeGreaterThan(360);
+      for (int i = 0; i < pairs.size(); i += 2) {
+        accept(pairs.get(i), pairs.get(i + 1));
+      }
+    }
+  }
+
+  @Integration
+  @ParameterizedTest
+  @ValueSource(strings = {"redis/redis.conf", "valkey/valkey.conf"})
+  void debiansFile_isAccepted(String name) throws IOException {
+    String text = Files.readString(Program.referenceFolder().resolve("root/etc").resolve(name));
+    Path file = directory.resolve("debian.conf");
+    Files.writeString(file, text.replaceAll("(?m)^(dir|logfile|include) .*", ""));
+    assertThat(Config.builder().file(file).build().warnings())
+        .singleElement()
+        .asString()
+        .contains("daemonize");
+  }
+
+  @Test
+  void valkeysNames_setOurDirectives() {
+    Settings settings = new Settings(Config.builder().set("primaryauth", "a").build());
+    assertThat(settings.get(Directives.MASTERAUTH)).isEqualTo("a");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"log-format, json", "search-timeout, 500", "ts-num-threads, 3", "rdma-port, 6379"})
+  void missingFeature_isAWarning(String name, String value) {
+    Config config = Config.builder().set(name, value).build();
+    assertThat(config.warnings()).singleElement().asString().contains(name);
+    assertThat(new Settings(config).get(Directives.LOG_FORMAT)).isEqualTo("aof");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          --prot             | Did you mean 'port'?
+          --maxmemroy        | Did you mean 'maxmemory'?
+          --MaxMemory_Policy | Did you mean 'maxmemory-policy'?
+          --slave-readonly   | Did you mean 'slave-read-only'?
+          --port=7000        | Write a blank instead of '='.
+          --unheard-of       | wrong number of arguments
+          """)
+  void mistypedName_getsASuggestion(String flag, String end) {
+    assertThatThrownBy(() -> Config.builder().arguments(List.of(flag, "1")).build())
+        .hasMessageEndingWith(end);
+  }
+
+  @Test
+  void mistypedVariable_getsASuggestion() {
+    Config config = Config.builder().environment(Map.of("HYDRION_MAXMEMROY", "1")).build();
+    assertThat(config.warnings())
+        .singleElement()
+        .asString()
+        .endsWith("Did you mean 'HYDRION_MAXMEMORY'?");
+  }
+}
