@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The commented configuration that comes with the server is true. */
 class HydrionConfTest {
@@ -29,17 +27,33 @@ class HydrionConfTest {
   }
 
   @Test
-  void file_namesEveryDirectiveThatHasAnEffect() throws Exception {
-    List<String> lines = Files.readAllLines(FILE);
-    List<String> missing = new ArrayList<>();
+  void linesThatAreCommentedOut_haveTheDefaults(@TempDir Path directory) throws Exception {
+    String active = Files.readString(FILE).replaceAll("(?m)^#(?=[a-z])", "");
+    Path file = Files.writeString(directory.resolve("all.conf"), active);
+    Settings settings = new Settings(Config.builder().file(file).build());
+    Settings defaults = new Settings(Config.builder().build());
     for (Directive<?> directive : Directive.all()) {
-      Pattern mention = Pattern.compile("(# )?" + Pattern.quote(directive.name()) + " .*");
-      if (directive.support() == Directive.Support.SUPPORTED
-          && lines.stream().noneMatch(line -> mention.matcher(line).matches())) {
-        missing.add(directive.name());
+      if (directive.support() == Directive.Support.SUPPORTED && !directive.statement()) {
+        assertThat(settings.isExplicit(directive)).as(directive.name()).isTrue();
+        assertThat(settings.value(directive))
+            .as(directive.name())
+            .isEqualTo(defaults.value(directive));
       }
     }
-    assertThat(missing).isEmpty();
+  }
+
+  @Test
+  void manual_explainsEveryDirectiveThatHasAnEffect() {
+    assertThat(
+            DirectiveManual.sections().stream()
+                .flatMap(section -> section.entries().stream())
+                .map(entry -> entry.directive().name()))
+        .as("the entries of directives.txt")
+        .containsExactlyInAnyOrderElementsOf(
+            Directive.all().stream()
+                .filter(directive -> directive.support() == Directive.Support.SUPPORTED)
+                .map(Directive::name)
+                .toList());
   }
 
   @Test

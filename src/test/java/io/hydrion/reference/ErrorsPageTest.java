@@ -1,0 +1,96 @@
+package io.hydrion.reference;
+
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+/** The page of errors, which is written by hand, agrees with the texts in the server's code. */
+class ErrorsPageTest {
+  private static final Path PAGE = Path.of("docs/reference/errors.md");
+
+  private static final String CODE = "\\s*\"-?([A-Z]{3,}) ";
+
+  /** A text that begins with a word in capitals, and is sent as an error. */
+  private static final Pattern SENT =
+      Pattern.compile("(?:\\.error\\(|CommandError\\(|HttpException\\(\\s*\\d+,)" + CODE);
+
+  /** One that is returned, assigned or chosen, and so may be sent later. */
+  private static final Pattern KEPT = Pattern.compile("(?:Bytes\\.of\\(|return|->|[=?:])" + CODE);
+
+  /** Tools send no replies. Tables have many texts of SQL, and their codes in TableAccess. */
+  private static final Pattern KEEPS_NO_ERRORS =
+      Pattern.compile("\\.(cli|tool)\\.|\\.table\\.(?!service\\.TableAccess)");
+
+  /** The first words of such texts that are no codes. */
+  private static final Set<String> NO_CODES =
+      Set.of(
+          "ALL",
+          "DURATION",
+          "FUNCTION",
+          "HTTP",
+          "LATENCY",
+          "METRICS",
+          "REPL",
+          "RESP",
+          "SCRIPT",
+          "SLOWLOG",
+          "STORE");
+
+  private static String page;
+  private static Map<String, String> sources;
+
+  @BeforeAll
+  static void read() throws IOException {
+    page = Files.readString(PAGE);
+    sources = Sources.read();
+  }
+
+  private static Stream<String> matches(Pattern pattern, String text) {
+    return pattern.matcher(text).results().map(found -> found.group(1));
+  }
+
+  /** The errors in the first column of the tables. */
+  private static Stream<String> listed() {
+    return matches(Pattern.compile("(?m)^\\| (`.*?) \\|"), page)
+        .flatMap(cell -> matches(Pattern.compile("`(.*?)`"), cell));
+  }
+
+  @Test
+  void everyCode_isListed() {
+    Map<String, String> found = new TreeMap<>();
+    sources.forEach(
+        (name, text) ->
+            Stream.concat(
+                    matches(SENT, text),
+                    KEEPS_NO_ERRORS.matcher(name).find() ? Stream.of() : matches(KEPT, text))
+                .forEach(code -> found.put(code, name)));
+    assertThat(found).containsKeys("OOM", "MOVED", "UNCONFIRMED", "WRONGVERSION", "TIMEOUT");
+    Set<String> known = new HashSet<>(NO_CODES);
+    known.addAll(listed().map(error -> error.split(" ", 2)[0]).collect(toSet()));
+    found.keySet().removeAll(known);
+    assertThat(found).as("codes that belong into %s, or else into NO_CODES", PAGE).isEmpty();
+  }
+
+  @Test
+  void everyListedText_isInTheCode() {
+    String code =
+        sources.values().stream()
+            .map(text -> text.replaceAll("\"\\s+\\+ \"", ""))
+            .collect(joining());
+    assertThat(listed().flatMap(error -> Stream.of(error.split("…", -1))).map(String::strip))
+        .hasSizeGreaterThan(40)
+        .allSatisfy(part -> assertThat(code.contains(part)).as(part).isTrue());
+  }
+}

@@ -1,0 +1,27 @@
+package io.hydrion.reference;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** The source code of the server. */
+final class Sources {
+  private static final Path ROOT = Path.of("src/main/java");
+
+  private Sources() {}
+
+  /** The text of each file, by the name of its class. */
+  static Map<String, String> read() throws IOException {
+    Map<String, String> texts = new TreeMap<>();
+    try (Stream<Path> files = Files.walk(ROOT)) {
+      for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
+        String name = ROOT.relativize(file).toString().replaceAll("[/\\\\]", ".");
+        texts.put(name.substring(0, name.lastIndexOf('.')), Files.readString(file));
+      }
+    }
+    return texts;
+  }
+}
