@@ -83,6 +83,23 @@ class MetricHistoryTest {
   }
 
   @Test
+  void monitoringCommands_areCountedApartFromTheLoad_butAsUsualElsewhere() {
+    client.ping();
+    sampleAfter(2000);
+    long since = clock.millis();
+    client.info();
+    client.clientList();
+    client.slowlogGet();
+    sampleAfter(2000);
+    client.eval("return redis.call('INFO')");
+    sampleAfter(2000);
+    assertThat(column("commands", since)).containsExactly(0L, 1L);
+    assertThat(column("monitoring", since)).containsExactly(3L, 1L);
+    assertThat(column("p99_ns", since).getFirst()).isNull();
+    assertThat(client.info("commandstats")).contains("cmdstat_client|list:calls=1,");
+  }
+
+  @Test
   void anHourIsKept_andTimeNeverRunsBackwards() {
     for (int i = 0; i < 2000; i++) {
       sampleAfter(2000);

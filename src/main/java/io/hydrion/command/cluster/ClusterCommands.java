@@ -173,6 +173,7 @@ public final class ClusterCommands {
             STALE,
             "O(N), N = nodes",
             "Returns the state of the cluster.")
+        .trait(CommandTrait.MONITORING)
         .run(onNode(report::info));
     container
         .sub("KEYSLOT", 3, "3.0.0", STALE, "key:string")
@@ -215,6 +216,7 @@ public final class ClusterCommands {
             STALE,
             "O(N), N = nodes",
             "Describes all nodes, a line each.")
+        .trait(CommandTrait.MONITORING)
         .run(onNode(report::nodes));
     report(
             container,
@@ -306,6 +308,7 @@ public final class ClusterCommands {
         .sub("CALL", -4, "8.0.0", STALE | NOSCRIPT | NO_MULTI, "node-id command [arg [arg ...]]")
         .acl("dangerous")
         .tips("nondeterministic_output")
+        .trait(CommandTrait.MONITORING)
         .complexity("by its command")
         .summary("Runs a report, CLUSTER FAILOVER or CLUSTER LEAVE on another node.")
         .run(onNode(ClusterCommands::call));

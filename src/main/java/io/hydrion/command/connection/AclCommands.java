@@ -14,6 +14,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.AclRules;
 import io.hydrion.security.acl.Denial;
@@ -98,6 +99,7 @@ public final class AclCommands {
         .summary("Shows all users as lines of a configuration file.")
         .run((request, out) -> texts(users().all().stream().map(User::toString).toList(), out));
     acl.sub("LOG", -2, "6.0.0", SECRET, "[operation=<count:integer | RESET>]")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = entries shown")
         .summary("Shows which commands and logins have been refused lately.")
         .history("7.2.0", "shows the ID and the times of each entry")
@@ -107,6 +109,7 @@ public final class AclCommands {
         .summary("Lists the names of the users.")
         .run((request, out) -> texts(users().all().stream().map(User::name).toList(), out));
     acl.sub("WHOAMI", 2, "6.0.0", OPEN)
+        .trait(CommandTrait.MONITORING)
         .complexity("O(1)")
         .summary("Returns the user of this connection.")
         .run((request, out) -> out.bulk(request.session().user()));

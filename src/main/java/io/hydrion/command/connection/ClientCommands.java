@@ -154,6 +154,7 @@ public final class ClientCommands {
             "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>]^5.0.0 id=[ID client-id [client-id"
                 + " ...]]^6.2.0")
         .tips("nondeterministic_output")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = connections")
         .summary("Lists the connections, one per line.")
         .history("2.8.12", "field id")

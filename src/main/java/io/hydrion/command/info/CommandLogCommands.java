@@ -11,6 +11,7 @@ import io.hydrion.execution.metrics.CommandLog.Kind;
 import io.hydrion.execution.metrics.Telemetry;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import java.util.List;
 
 /** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
@@ -61,6 +62,7 @@ public final class CommandLogCommands {
     container
         .sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
         .tips("request_policy:all_nodes", "nondeterministic_output")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of the slow log.")
         .history("4.0.0", "address and name of the client in each entry")

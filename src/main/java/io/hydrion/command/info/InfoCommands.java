@@ -10,6 +10,7 @@ import io.hydrion.execution.metrics.MetricSink;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ public final class InfoCommands {
         row("INFO", -1, "server", "1.0.0", LOADING | STALE, "[section [section ...]]")
             .acl("dangerous")
             .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(1)")
             .summary("Returns information about the server, in sections.")
             .history("7.0.0", "takes several sections")
@@ -40,12 +42,14 @@ public final class InfoCommands {
             .syntax("[SINCE unix-time-milliseconds]")
             .acl("dangerous")
             .tips("nondeterministic_output")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = samples")
             .summary("Returns the traffic, latency and memory use of the last hour.")
             .run(this::history),
         row("INFO.WARNINGS", 1, "server", "1.0.0", LOADING | STALE)
             .acl("dangerous")
             .tips("nondeterministic_output")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = stores and replicas")
             .summary("Returns what is wrong with the server, each problem with its remedy.")
             .run(

@@ -6,8 +6,11 @@ import io.hydrion.execution.metrics.StatsCollector;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.replication.Replica;
 import java.util.ArrayDeque;
+import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
@@ -26,7 +29,10 @@ public final class MetricHistory {
   private enum Column {
     TIME,
     MILLIS,
+    /** All but those of {@link #MONITORING}, which are not in the latencies either. */
     COMMANDS,
+    /** The commands with {@link CommandTrait#MONITORING}, whoever has sent them. */
+    MONITORING,
     HITS,
     MISSES,
     EVICTED,
@@ -103,6 +109,12 @@ public final class MetricHistory {
     samples.addLast(sample);
   }
 
+  /** Forgets what has happened so far. */
+  public synchronized void clear() {
+    sample();
+    samples.clear();
+  }
+
   /** Notes by how much a counter has grown. One that has shrunk has been reset. */
   private void count(Sample sample, Column column, long total) {
     long before = counters.get(column);
@@ -111,7 +123,13 @@ public final class MetricHistory {
   }
 
   private void traffic(Sample sample, StatsCollector stats) {
-    count(sample, Column.COMMANDS, stats.sinceStart(thread -> thread.commands));
+    BitSet load = new BitSet();
+    BitSet monitoring = new BitSet();
+    for (CommandSpec command : sources.context().commands().all()) {
+      (command.has(CommandTrait.MONITORING) ? monitoring : load).set(command.id());
+    }
+    count(sample, Column.COMMANDS, stats.sinceStart(thread -> thread.callsOf(load)));
+    count(sample, Column.MONITORING, stats.sinceStart(thread -> thread.callsOf(monitoring)));
     count(sample, Column.HITS, stats.sinceStart(thread -> thread.keyspaceHits));
     count(sample, Column.MISSES, stats.sinceStart(thread -> thread.keyspaceMisses));
     count(sample, Column.EXPIRED, stats.sinceStart(thread -> thread.expiredKeys));
@@ -120,7 +138,7 @@ public final class MetricHistory {
     LatencyHistogram recent = LatencyHistogram.EMPTY;
     if (sample.get(Column.COMMANDS) > 0) {
       LatencyHistogram before = latencies;
-      latencies = stats.latenciesSinceStart();
+      latencies = stats.latenciesSinceStart(load);
       recent = latencies.minus(before);
     }
     sample.set(Column.P50_NS, recent.total() > 0 ? recent.percentileNanos(50) : NONE);

@@ -73,6 +73,7 @@ public final class ReplicationCommands {
         primary("SLAVEOF", "1.0.0").deprecated("5.0.0", "`REPLICAOF`").run(this::follow),
         row("ROLE", 1, "server", "2.8.12", NOSCRIPT | LOADING | STALE | FAST)
             .acl("admin", "dangerous")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(1)")
             .summary("Returns the server's replication role.")
             .run((request, out) -> new ReplicationReport(context, replication, loading).role(out)),

@@ -11,6 +11,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandSpec;
 import io.hydrion.protocol.spec.CommandTable;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
@@ -45,6 +46,7 @@ public final class CommandCommands {
         .sub("DOCS", -2, "7.0.0", LOADING | STALE, "[command-name [command-name ...]]")
         .acl("connection")
         .tips("nondeterministic_output_order")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = commands asked for")
         .summary("Returns the documentation of commands.")
         .run(CommandCommands::docs);

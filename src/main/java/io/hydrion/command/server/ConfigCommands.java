@@ -17,6 +17,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.session.Session;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,6 +58,7 @@ public final class ConfigCommands {
         row("CONFIG", -2, "server", "2.0.0", 0).summary("Manages the configuration.").container();
     container
         .sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = parameters")
         .summary("Returns the parameters that match the given patterns.")
         .history("7.0.0", "takes several patterns")
@@ -85,6 +87,7 @@ public final class ConfigCommands {
     container
         .sub("SOURCES", -3, "8.0.0", ADMIN | NOSCRIPT | LOADING | STALE)
         .syntax("parameter=<parameter> [...]")
+        .trait(CommandTrait.MONITORING)
         .complexity("O(N), N = parameters")
         .summary("Tells where the values of the parameters that match the patterns come from.")
         .run(ConfigCommands::sources);

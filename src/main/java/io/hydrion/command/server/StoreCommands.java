@@ -24,6 +24,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.execution.metrics.StoreReport;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
@@ -85,12 +86,14 @@ public final class StoreCommands {
             .run(this::drop),
         row("STORE.LIST", 1, "server", "1.0.0", STALE)
             .acl("keyspace")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = stores")
             .summary("Lists the names and numbers of the stores.")
             .run(StoreCommands::list),
         row("STORE.INFO", 2, "server", "1.0.0", STALE, "name")
             .acl("keyspace")
             .tips("nondeterministic_output")
+            .trait(CommandTrait.MONITORING)
             .complexity("O(1)")
             .summary("Returns the settings and statistics of a store.")
             .run(StoreCommands::info),

@@ -1,5 +1,6 @@
 package io.hydrion.execution.metrics;
 
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -77,12 +78,12 @@ public final class StatsCollector {
     }
   }
 
-  /** The latencies of all commands together, whatever has been reset. */
-  public LatencyHistogram latenciesSinceStart() {
+  /** The latencies of the commands with these ids together, whatever has been reset. */
+  public LatencyHistogram latenciesSinceStart(BitSet ids) {
     long[] counts = new long[LatencyHistogram.BUCKETS];
     synchronized (retired) {
-      retired.sum.addLatenciesTo(counts);
-      threads.forEach(stats -> stats.addLatenciesTo(counts));
+      retired.sum.addLatenciesTo(counts, ids);
+      threads.forEach(stats -> stats.addLatenciesTo(counts, ids));
     }
     return new LatencyHistogram(counts);
   }

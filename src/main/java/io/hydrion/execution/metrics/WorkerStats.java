@@ -2,6 +2,7 @@ package io.hydrion.execution.metrics;
 
 import io.hydrion.execution.metrics.InstantaneousMetrics.Counter;
 import java.util.Arrays;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,9 +76,15 @@ public final class WorkerStats {
     metrics[Counter.CYCLE_NANOS.ordinal()] += cycleNanos;
   }
 
-  /** Adds the histograms of all commands to one. */
-  void addLatenciesTo(long[] counts) {
-    for (long[] buckets : latencies) {
+  /** The calls of the commands with these ids. */
+  public long callsOf(BitSet ids) {
+    return ids.stream().mapToLong(id -> calls[id]).sum();
+  }
+
+  /** Adds the histograms of the commands with these ids to one. */
+  void addLatenciesTo(long[] counts, BitSet ids) {
+    for (int id = ids.nextSetBit(0); id >= 0; id = ids.nextSetBit(id + 1)) {
+      long[] buckets = latencies[id];
       if (buckets != null) {
         Arrays.setAll(counts, i -> counts[i] + buckets[i]);
       }
@@ -94,13 +101,16 @@ public final class WorkerStats {
 
   /** Counts the end of a call that was counted when its client blocked. */
   public void served(int command, long elapsedNanos, boolean track) {
-    called(command, elapsedNanos, 1, track);
-    calls[command]--;
+    timed(command, elapsedNanos, 1, track);
   }
 
   /** Counts {@code times} calls of a command, with their total time. */
   public void called(int command, long elapsedNanos, int times, boolean track) {
     calls[command] += times;
+    timed(command, elapsedNanos, times, track);
+  }
+
+  private void timed(int command, long elapsedNanos, int times, boolean track) {
     nanos[command] += elapsedNanos;
     if (track) {
       long[] buckets = latencies[command];

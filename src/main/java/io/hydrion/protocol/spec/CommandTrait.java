@@ -17,6 +17,12 @@ public enum CommandTrait {
   /** It is read-only, but changes idle times or cursors, so HTTP's GET must not run it. */
   HAS_SIDE_EFFECTS,
 
+  /**
+   * It reports on the server, and monitoring tools poll it. INFO.HISTORY counts it apart from the
+   * load. It is checked, logged and counted everywhere else like any other command.
+   */
+  MONITORING,
+
   /** It replies with an element for each key. A cluster gathers those from any slots. */
   GATHERS_KEYS,
 

@@ -170,6 +170,7 @@ public final class TableCommands {
             .event("table.pin")
             .run(refusing(TableChanges::pin)),
         row("TABLE.QUERIES", 1, "table", SINCE, ADMIN | NOSCRIPT)
+            .trait(CommandTrait.MONITORING)
             .complexity("O(N), N = queries")
             .summary("Lists the queries that run or wait for a thread.")
             .run(tables.running::list),

@@ -4,6 +4,8 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.config.Directives;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -38,6 +40,10 @@ public final class ClusterRoutes implements Routes {
   }
 
   private void members(RoutingContext context) {
+    if (!gateway.backend().settings().get(Directives.CLUSTER_ENABLED)) {
+      // HELLO tells every user as much. The commands would count as errors of the server.
+      throw new HttpException(400, Errors.CLUSTER_DISABLED);
+    }
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.run(
         new OutputBuffer(64).command("CLUSTER", "INFO").command("CLUSTER", "NODES"),
