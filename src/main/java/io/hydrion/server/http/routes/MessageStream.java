@@ -14,6 +14,7 @@ import io.hydrion.server.http.ServerSentEvents;
 import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
+import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
@@ -22,7 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A streaming response that carries what a subscriber or a monitoring client receives, as
- * server-sent events. An event's data is the message, its parts separated by commas.
+ * server-sent events. An event's data is the message, its parts separated by commas; or on request
+ * whole messages in RESP, as Base64, which keeps their bytes and the bounds of their parts.
  */
 final class MessageStream implements LocalConnection.User {
   /** Every line terminator that browsers accept; a message could otherwise forge events. */
@@ -36,6 +38,7 @@ final class MessageStream implements LocalConnection.User {
   private final RoutingContext context;
   private final HttpGateway gateway;
   private final HttpServerResponse response;
+  private final boolean isResp;
   private final HttpClientConnection connection;
   private final LocalConnection session;
   private final OutputBufferLimiter outputGuard;
@@ -48,6 +51,7 @@ final class MessageStream implements LocalConnection.User {
     this.context = context;
     this.gateway = gateway;
     response = context.response();
+    isResp = "resp2".equalsIgnoreCase(context.request().getHeader("upstash-response-format"));
     connection = HttpClientConnection.of(context.request());
     session = connection.open(this);
     RequestGuard.adopt(context, session.session());
@@ -125,10 +129,10 @@ final class MessageStream implements LocalConnection.User {
       return;
     }
     OutputBuffer events = new OutputBuffer(messages.length + 64);
-    RespReader reader = new RespReader(messages, messages.length);
-    while (reader.hasNext()) {
-      String text = text(reader.next());
-      events.add(DATA).add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\n" + DATA))).add("\n\n");
+    if (isResp) {
+      events.add(DATA).add(Base64.getEncoder().encode(messages)).add("\n\n");
+    } else {
+      addAsText(messages, events);
     }
     long overhead = MESSAGE_BYTES + (long) events.array().length - messages.length;
     int length = messages.length; // the array itself is not kept
@@ -141,6 +145,14 @@ final class MessageStream implements LocalConnection.User {
               overheadBytes.addAndGet(-overhead);
             });
     gateway.backend().context().clientMemory().update(session.session());
+  }
+
+  private static void addAsText(byte[] messages, OutputBuffer events) {
+    RespReader reader = new RespReader(messages, messages.length);
+    while (reader.hasNext()) {
+      String text = text(reader.next());
+      events.add(DATA).add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\n" + DATA))).add("\n\n");
+    }
   }
 
   private static String text(@Nullable Object message) {

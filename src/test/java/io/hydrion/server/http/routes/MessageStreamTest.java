@@ -16,6 +16,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
+import java.util.Base64;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,10 +29,17 @@ class MessageStreamTest {
 
   /** The lines of a stream, until it is closed. */
   private BufferedReader open(String path) throws IOException, InterruptedException {
+    return open(path, "json");
+  }
+
+  private BufferedReader open(String path, String format) throws IOException, InterruptedException {
     String method = path.equals("/monitor") ? "POST" : "GET";
     HttpResponse<InputStream> response =
         http.http.send(
-            http.request(path).method(method, BodyPublishers.noBody()).build(),
+            http.request(path)
+                .header("upstash-response-format", format)
+                .method(method, BodyPublishers.noBody())
+                .build(),
             BodyHandlers.ofInputStream());
     assertThat(response.statusCode()).isEqualTo(200);
     return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
@@ -61,6 +69,20 @@ class MessageStreamTest {
       }
       await().until(() -> http.post("/publish/chat/x", "").equals("200 {\"result\":0}"));
     }
+  }
+
+  @Test
+  void subscriberThatAsksForResp_getsExactBytes() throws Exception {
+    try (http;
+        BufferedReader events = open("/subscribe/a,%ff", "resp2")) {
+      assertEvents(events, base64("*3\r\n$9\r\nsubscribe\r\n$3\r\na,\377\r\n:1\r\n"));
+      http.post("/publish/a,%ff/%0d%fe", "");
+      assertEvents(events, base64("*3\r\n$7\r\nmessage\r\n$3\r\na,\377\r\n$2\r\n\r\376\r\n"));
+    }
+  }
+
+  private static String base64(String bytes) {
+    return Base64.getEncoder().encodeToString(bytes.getBytes(StandardCharsets.ISO_8859_1));
   }
 
   @Test
