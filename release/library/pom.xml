@@ -23,6 +23,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <server>${project.basedir}/../..</server>
+    <!-- Only the part for HTTP can serve these files, so they are in its jar. -->
+    <console>io/hydrion/server/http/routes/console/**</console>
   </properties>
 
   <!-- The server's libraries, in the versions that its own build has. -->
@@ -188,7 +190,8 @@
                 <exclude>META-INF/versions/*/OSGI-INF/**</exclude>
                 <!-- With these, Vert.x would take our stand-in for the whole of Log4j. -->
                 <exclude>io/vertx/core/logging/Log4j2*</exclude>
-                <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css)]</exclude>
+                <!-- Of the WebJars, only the files that ConsoleRoutes serves -->
+                <exclude>%regex[META-INF/resources/.*(?&lt;!/LICENSE|/(preact|hooks|htm).mjs|/uPlot.esm.js|/uPlot.min.css|/lib/codemirror.(js|css)|/(sql|javascript|matchbrackets|placeholder|runmode).js)]</exclude>
                 <exclude>.dontdelete</exclude>
                 <exclude>android/**</exclude>
                 <exclude>assets/**</exclude>
@@ -248,6 +251,7 @@
                 <filter>
                   <artifact>io.hydrion:*</artifact>
                   <includes><include>**</include></includes>
+                  <excludes><exclude>${console}</exclude></excludes>
                 </filter>
                 <filter>
                   <artifact>io.netty:*</artifact>
@@ -273,6 +277,7 @@
               <shadedClassifierName>http</shadedClassifierName>
               <artifactSet>
                 <includes>
+                  <include>io.hydrion:hydrion-server</include>
                   <include>io.vertx:*</include>
                   <include>org.mvnpm:*</include>
                   <include>org.webjars.npm:*</include>
@@ -288,8 +293,14 @@
                   <include>com.google.guava:*</include>
                   <include>com.google.protobuf:*</include>
                 </includes>
-                <excludes><exclude>io.hydrion:*</exclude></excludes>
+                <excludes><exclude>io.hydrion:hydrion</exclude></excludes>
               </artifactSet>
+              <filters combine.children="append">
+                <filter>
+                  <artifact>io.hydrion:hydrion-server</artifact>
+                  <includes><include>${console}</include></includes>
+                </filter>
+              </filters>
             </configuration>
           </execution>
           <execution>

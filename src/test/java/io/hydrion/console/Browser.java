@@ -5,6 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.Program;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -140,6 +143,19 @@ final class Browser implements AutoCloseable {
   void upload(Path file) {
     has("input[type=file]", 1);
     driver.findElement(By.cssSelector("input[type=file]")).sendKeys(file.toString());
+  }
+
+  /** Clicks on a button that saves a file, and returns that with a character for each byte. */
+  String download(String label, Path folder, String name) throws IOException {
+    driver.executeCdpCommand(
+        "Browser.setDownloadBehavior",
+        Map.of("behavior", "allow", "downloadPath", folder.toString()));
+    click(label);
+    Path file = folder.resolve(name);
+    eventually(() -> assertThat(file).isNotEmptyFile()); // it gets its name when it is complete
+    String content = Files.readString(file, StandardCharsets.ISO_8859_1);
+    Files.delete(file);
+    return content;
   }
 
   /** Runs a step while another tab is in front. */

@@ -138,15 +138,17 @@ class ConsoleSafetyTest extends ConsoleFixture {
   void longElementsAndEvents_canBeReadInFull() {
     call("XADD", "stream", "*", "f", "x".repeat(600) + "end of the record");
     call("EVENT.APPEND", "orders", "short");
-    call("EVENT.APPEND", "orders", "x".repeat(600) + "end of the event");
     open("keys?key=stream");
     browser.click("Show all");
     browser.sees("end of the record");
     browser.confirm("Close");
     browser.click("Events");
     browser.sees("short");
-    browser.click("Show all");
-    browser.sees("end of the event");
+    String data = "x".repeat(600) + "end of the event";
+    call("EVENT.APPEND", "orders", data, "ID", "e-17", "METADATA", "{\"cause\":16}");
+    browser.sees("ID e-17 · {\"cause\":16}");
+    browser.clickInRow("e-17", "Show all");
+    browser.sees("end of the event", "\"cause\": 16");
   }
 
   @Test

@@ -107,7 +107,8 @@ class ConsoleTest extends ConsoleFixture {
     call("ACL", "SETUSER", "default", "-lrem");
     browser.clickInRow("1", "Remove");
     browser.run("document.querySelector('dialog form').requestSubmit()");
-    browser.sees("'lrem'");
+    browser.sees("not allowed", "'lrem'");
+    assertThat(browser.text()).doesNotContain("script");
     browser.confirm("Cancel");
     call("ACL", "SETUSER", "default", "+lrem");
     call("CONFIG", "SET", "maxmemory", "1");
@@ -172,6 +173,14 @@ class ConsoleTest extends ConsoleFixture {
     showKey("hash");
     editRow("old", "Value", "fresh");
     assertThat(call("HTTL", "hash", "FIELDS", "1", "f")).matches("\\d+");
+    browser.clickInRow("fresh", "Time to live");
+    browser.type("Seconds", "900000");
+    browser.confirm("Save");
+    browser.sees("in 10d ");
+    browser.clickInRow("fresh", "Time to live");
+    browser.type("Seconds", "");
+    browser.confirm("Save");
+    assertThat(call("HTTL", "hash", "FIELDS", "1", "f")).isEqualTo("-1");
 
     showKey("list");
     browser.clickInRow("2", "Remove");
@@ -331,12 +340,21 @@ class ConsoleTest extends ConsoleFixture {
   }
 
   @Test
-  void plainCache_showsTheServersFigures() {
+  void plainCache_showsTheServersFigures_andGetsAStore() {
     call("CONFIG", "SET", "maxmemory", "14mb");
     call("SET", "k", "v");
     call("MGET", "k", "k", "k", "missing");
     open("stores");
     browser.sees("of 14 MB", "75%");
+
+    browser.click("New store");
+    browser.type("Name", "pages");
+    browser.type("Memory limit", "3mb");
+    browser.append("Policy", "fifo");
+    browser.type("Default TTL", "60");
+    browser.confirm("Create");
+    browser.sees("Limits of pages", "of 3 MB");
+    assertThat(call("STORE.INFO", "pages")).contains("policy fifo", "ttl 60");
   }
 
   @Test
@@ -417,9 +435,9 @@ class ConsoleTest extends ConsoleFixture {
     call("EVENT.APPEND", "other", "the second");
     browser.sees("the second");
     browser.click("orders/1");
-    browser.sees("Next version", "the first");
+    browser.sees("Next version\n1", "the first");
     call("EVENT.APPEND", "orders/1", "the third");
-    browser.sees("the third");
+    browser.sees("the third", "Next version\n2");
     assertThat(browser.text()).doesNotContain("the second");
 
     // The page's own timer, which is due after those of the polls, reports what they have asked.
@@ -496,11 +514,14 @@ class ConsoleTest extends ConsoleFixture {
     browser.click("Stores");
     browser.sees("+store.info");
     browser.click("Cluster");
-    browser.sees("+cluster|nodes");
+    browser.sees("not in a cluster", "+role");
     browser.click("Events");
     browser.sees("+event.readall");
     browser.click("Activity");
     browser.sees("+client|list");
+    browser.click("Live");
+    browser.click("Start");
+    browser.sees("+monitor");
     browser.click("Workbench");
     browser.type("Command", "get salaries:boss" + Keys.ENTER);
     browser.sees("NOPERM");

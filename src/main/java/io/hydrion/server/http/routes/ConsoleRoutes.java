@@ -28,14 +28,28 @@ public final class ConsoleRoutes implements Routes {
           + " connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none';"
           + " require-trusted-types-for 'script'; trusted-types 'none'";
 
-  /** Where they are in their WebJars, whose versions are in pom.xml. */
+  private static final String PREACT = "META-INF/resources/webjars/preact/10.28.0/";
+  private static final String UPLOT = "META-INF/resources/webjars/uplot/1.6.30/";
+  private static final String CODEMIRROR = "META-INF/resources/webjars/codemirror/5.65.16/";
+
+  /**
+   * Where they are in their WebJars, whose versions are in pom.xml. The library has only the files
+   * that release/library/pom.xml names.
+   */
   private static final Map<String, String> LIBRARIES =
-      Map.of(
-          "preact.js", "META-INF/resources/webjars/preact/10.28.0/dist/preact.mjs",
-          "preact-hooks.js", "META-INF/resources/webjars/preact/10.28.0/hooks/dist/hooks.mjs",
-          "htm.js", "META-INF/resources/_static/htm/3.1.1/dist/htm.mjs",
-          "uplot.js", "META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.esm.js",
-          "uplot.css", "META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.min.css");
+      Map.ofEntries(
+          Map.entry("preact.js", PREACT + "dist/preact.mjs"),
+          Map.entry("preact-hooks.js", PREACT + "hooks/dist/hooks.mjs"),
+          Map.entry("htm.js", "META-INF/resources/_static/htm/3.1.1/dist/htm.mjs"),
+          Map.entry("uplot.js", UPLOT + "dist/uPlot.esm.js"),
+          Map.entry("uplot.css", UPLOT + "dist/uPlot.min.css"),
+          Map.entry("codemirror.js", CODEMIRROR + "lib/codemirror.js"),
+          Map.entry("codemirror.css", CODEMIRROR + "lib/codemirror.css"),
+          Map.entry("codemirror-sql.js", CODEMIRROR + "mode/sql/sql.js"),
+          Map.entry("codemirror-json.js", CODEMIRROR + "mode/javascript/javascript.js"),
+          Map.entry("codemirror-brackets.js", CODEMIRROR + "addon/edit/matchbrackets.js"),
+          Map.entry("codemirror-placeholder.js", CODEMIRROR + "addon/display/placeholder.js"),
+          Map.entry("codemirror-runmode.js", CODEMIRROR + "addon/runmode/runmode.js"));
 
   private static final Map<String, String> TYPES =
       Map.of("js", "text/javascript", "css", "text/css", "svg", "image/svg+xml");

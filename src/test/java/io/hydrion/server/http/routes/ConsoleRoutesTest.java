@@ -29,6 +29,7 @@ class ConsoleRoutesTest {
           .forEach(paths::add);
     }
     assertThat(paths).contains("/console/preact.js", "/console/uplot.js", "/console/sql.js");
+    assertThat(paths).contains("/console/codemirror.js", "/console/codemirror.css");
     assertThat(http.post("/", "[\"DBSIZE\"]")).startsWith("401 ");
   }
 
@@ -59,6 +60,15 @@ class ConsoleRoutesTest {
         http.send(http.request("/console/app.js")).headers().firstValue("etag").orElseThrow();
     assertThat(http.get("/console/app.js", "if-none-match", tag)).isEqualTo("304 ");
     assertThat(http.get("/console/api.js", "if-none-match", tag)).startsWith("200 ");
+  }
+
+  @Test
+  void askingForTheClusterOfASingleServer_needsThePassword_andIsNoErrorOfTheServer() {
+    assertThat(http.get("/cluster/members")).startsWith("401 ");
+    assertThat(http.get("/cluster/members?_token=secret"))
+        .startsWith("400 ")
+        .contains("cluster support disabled");
+    assertThat(http.info("total_error_replies")).isZero();
   }
 
   @Test

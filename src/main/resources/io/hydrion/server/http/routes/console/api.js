@@ -2,6 +2,7 @@
 import {fromArray, message, toArray, utf8} from './bytes.js';
 
 const REPLY_MAX = 32 << 20;
+const MESSAGE_BYTES_PER_SECOND = 2 << 20;
 
 /** An error of the server, or one of ours in the same form. Its first word is its code. */
 export class Failure extends Error {
@@ -36,7 +37,7 @@ export async function request(path, {headers, ...options} = {}) {
   throw Object.assign(failure, {mayHaveRun: response.status >= 500});
 }
 
-// Asking again would count as an error of the server each time. Only a restart changes it.
+// Only a restart changes it.
 let isStandalone = false;
 
 function offline(cause) {
@@ -68,6 +69,7 @@ export async function pipeline(commands, {store, signal} = {}) {
   return parse(bytes, commands.length);
 }
 
+/** So many replies, or all. */
 function parse(bytes, count) {
   let at = 0;
   const next = () => {
@@ -90,7 +92,56 @@ function parse(bytes, count) {
         throw new Failure('ERR The console reads only RESP2.');
     }
   };
-  return Array.from({length: count}, next);
+  const replies = [];
+  while (count === undefined ? at < bytes.length : replies.length < count) {
+    replies.push(next());
+  }
+  return replies;
+}
+
+/**
+ * Opens a stream of server-sent events, and returns their data in batches. It ends when the tab is hidden.
+ * It fails with TOOLARGE above so many bytes a second, since what is not read piles up in the server.
+ */
+export async function serverEvents(path, bytesPerSecond, {signal: outer, ...options}) {
+  const end = new AbortController();
+  const signal = AbortSignal.any([outer, end.signal]);
+  const reader = (await request(path, {...options, signal})).body.pipeThrough(new TextDecoderStream()).getReader();
+  document.addEventListener('visibilitychange', () => end.abort(), {signal});
+  if (document.hidden) {
+    end.abort();
+  }
+  return (async function* () {
+    try {
+      for (let text = '', second, amount; ; ) {
+        const part = await reader.read().catch(() => ({done: true}));
+        if (signal.aborted) {
+          return;
+        } else if (part.done) {
+          throw new Failure('OFFLINE The subscription has ended.');
+        }
+        const now = Math.floor(Date.now() / 1000);
+        amount = (now === second ? amount : text.length) + part.value.length;
+        second = now;
+        if (amount > bytesPerSecond) {
+          throw new Failure('TOOLARGE More arrives than the console can show.');
+        }
+        const events = (text + part.value).split('\n\n');
+        text = events.pop();
+        yield events.filter(event => !event.includes('event: checkpoint\n')).flatMap(event => /^data: ([^\n]*)/m.exec(event)?.[1] ?? []);
+      }
+    } finally {
+      end.abort();
+    }
+  })();
+}
+
+/** As serverEvents, for what a subscriber or a monitoring client receives. */
+export async function* messages(path, signal) {
+  const options = {method: 'POST', headers: {'upstash-response-format': 'resp2'}, signal};
+  for await (const batch of await serverEvents(path, MESSAGE_BYTES_PER_SECOND, options)) {
+    yield batch.flatMap(data => parse(atob(data)));
+  }
 }
 
 /** As pipeline, but throws the first error. */

@@ -4,6 +4,7 @@ import {plainText, preview, utf8} from './bytes.js';
 import {ask} from './dialog.js';
 import {count} from './format.js';
 import {go, useEffect, useKept, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
+import {replyFiles, Save} from './results.js';
 import {Card, Empty, html} from './ui.js';
 
 const HISTORY_MAX = 100;
@@ -117,6 +118,7 @@ export function Commands({store}) {
   const [history, setHistory] = useKept('history', []);
   const [back, setBack] = useState(0); // how far the arrow keys have gone into the history
   const [running, setRunning] = useState(null);
+  const [last, setLast] = useState(null); // only its reply is kept in full
   const [log, field] = [useRef(), useRef()];
   useEffect(() => () => running?.abort(), [running]);
   useLayoutEffect(() => log.current.scrollTo(0, log.current.scrollHeight), [history]);
@@ -147,7 +149,8 @@ export function Commands({store}) {
     }
     const shown = input.replace(SECRET, '$1(hidden)');
     const outputs = replies.map((reply, at) => printed(reply, commands?.[at]));
-    setHistory(last => [...last, {store, shown, input: shown === input ? input : '', outputs}].slice(-HISTORY_MAX));
+    setHistory(older => [...older, {store, shown, input: shown === input ? input : '', outputs}].slice(-HISTORY_MAX));
+    setLast(replies.length === 0 || replies.at(-1) instanceof Failure ? null : {reply: replies.at(-1)});
     setRunning(null);
   };
   const submit = () => {
@@ -182,6 +185,7 @@ export function Commands({store}) {
             <pre class="input"><small>${store || 'default'} ›</small> ${shown}</pre>
             ${outputs.map(({text, isError}) => html`<pre class=${isError ? 'error' : ''}>${text}</pre>`)}
           </div>`)}
+        ${last && html`<div class="tools"><small>Save the last reply</small><${Save} load=${() => replyFiles(last.reply)} onError=${reportError} /></div>`}
       </div>
       <div class="toolbar prompt">
         <textarea ref=${field} class="mono wide" data-main aria-label="Command" placeholder="SET greeting hello" spellcheck=${false}

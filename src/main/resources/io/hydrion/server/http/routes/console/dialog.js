@@ -1,8 +1,10 @@
 // Modal dialogs: forms, and the confirmation of what cannot be undone.
-import {escaped, plainText, unescaped, utf8} from './bytes.js';
+import {decode, escaped, plainText, unescaped, utf8} from './bytes.js';
+import {Editor, Json} from './editor.js';
 import {size} from './format.js';
-import {reloadAll, useLayoutEffect, useLoad, useRef, useState} from './hooks.js';
-import {html, Loaded, Problem} from './ui.js';
+import {reloadAll, useLayoutEffect, useLoad, useMemo, useRef, useState} from './hooks.js';
+import {formatted, layOut} from './layout.js';
+import {html, IconButton, Loaded, Problem, Select} from './ui.js';
 
 const SHOWN_BYTES = 256 << 10;
 
@@ -51,7 +53,7 @@ export function Dialog({title, confirm, isDanger, isReady = true, action, childr
 }
 
 /** Edits bytes: as they are if they are plain text, and otherwise, or on request, with escapes. */
-function BytesField({label, value, isLong, onChange}) {
+function BytesField({label, value, placeholder, isLong, onChange}) {
   const [{text, hasEscapes}, setState] = useState(() => {
     const plain = isLong ? plainText(value) : null;
     return {text: plain ?? escaped(value), hasEscapes: plain === null};
@@ -63,7 +65,8 @@ function BytesField({label, value, isLong, onChange}) {
   const toggle = () => setState({text: hasEscapes ? plainText(value) : escaped(value), hasEscapes: !hasEscapes});
   return html`
     <label>${label}
-      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" spellcheck=${false} autocomplete="off" value=${text} onInput=${onInput} />
+      <${isLong ? 'textarea' : 'input'} class="mono" name=${label} rows="9" spellcheck=${false} autocomplete="off"
+        placeholder=${placeholder} value=${text} onInput=${onInput} />
     </label>
     ${isLong && html`
       <label class="check">
@@ -72,30 +75,63 @@ function BytesField({label, value, isLong, onChange}) {
       </label>`}`;
 }
 
-/** A dialog with fields {label, value, isLong}, if any. The action gets their bytes. */
+/** Edits JSON in lines. It is saved without them if it had none, so that an edit changes nothing else. */
+function JsonField({label, value, onChange}) {
+  const [first] = useState(() => decode(value) ?? escaped(value));
+  const [isCompact] = useState(() => layOut(first, '').text === first);
+  const [text, setText] = useState(() => (isCompact ? layOut(first, '  ').text : first));
+  const {error} = useMemo(() => layOut(text, ''), [text]);
+  const edit = typed => {
+    setText(typed);
+    onChange(utf8((isCompact && layOut(typed, '').text) || typed));
+  };
+  return html`<div class="field">${label}<${Editor} language="json" label=${label} value=${text} error=${error} onChange=${edit} /></div>`;
+}
+
+/** A value that happens to be JSON can also be edited as any other. */
+function ValueField(props) {
+  const [canBeJson] = useState(() => formatted(plainText(props.value)) !== null);
+  const [isJson, setJson] = useState(canBeJson);
+  return html`
+    <${isJson ? JsonField : BytesField} ...${props} />
+    ${canBeJson && html`
+      <label class="check">
+        <input type="checkbox" name="As JSON" checked=${isJson} disabled=${!isJson && plainText(props.value) === null} onChange=${() => setJson(!isJson)} />As JSON
+      </label>`}`;
+}
+
+const ChoiceField = ({label, value, options, onChange}) => html`
+  <label>${label}<${Select} label=${label} value=${value} options=${options.map(option => [option, option])} onChange=${onChange} /></label>`;
+
+const fieldOf = ({options, isJson, isLong}) => (options ? ChoiceField : isJson ? JsonField : isLong ? ValueField : BytesField);
+
+/** A dialog with fields {label, value, placeholder, and options, isJson or isLong}, if any. The action gets their bytes. */
 export function Form({text, fields = [], action, children, ...rest}) {
   const [edits, setEdits] = useState({});
-  const values = fields.map(({label, value = ''}) => edits[label] ?? String(value));
+  const values = fields.map(({label, options, value = options?.[0] ?? ''}) => edits[label] ?? String(value));
   return html`
     <${Dialog} ...${rest} action=${() => action(...values)}>
       ${text && html`<p>${text}</p>`}
       ${children}
       ${fields.map((field, at) => html`
-        <${BytesField} key=${field.label} ...${field} value=${values[at]} onChange=${value => setEdits(last => ({...last, [field.label]: value}))} />`)}
+        <${fieldOf(field)} key=${field.label} ...${field} value=${values[at]} onChange=${value => setEdits(last => ({...last, [field.label]: value}))} />`)}
     <//>`;
 }
 
-function Viewer({title, load}) {
+/** The beginning of a value of this length: JSON in lines, other text as it is, and the rest with escapes. */
+export function Content({bytes, length = bytes.length}) {
+  const shown = bytes.slice(0, SHOWN_BYTES);
+  const text = plainText(shown);
+  const json = formatted(text);
   return html`
-    <${Dialog} title=${title}>
-      <${Loaded} from=${useLoad(load, [])}>${bytes => html`
-        <pre tabindex="0">${plainText(bytes.slice(0, SHOWN_BYTES)) ?? escaped(bytes.slice(0, SHOWN_BYTES))}</pre>
-        ${bytes.length > SHOWN_BYTES && html`<p>The first ${size(SHOWN_BYTES)} of ${size(bytes.length)}. hydrion cli shows the rest.</p>`}`}
-      <//>
-    <//>`;
+    ${json ? html`<${Json} text=${json} />` : html`<pre class="value" tabindex="0">${text ?? escaped(shown)}</pre>`}
+    ${length > shown.length && html`<p>The first ${size(shown.length)} of ${size(length)}. hydrion cli shows the rest.</p>`}`;
 }
 
-/** For a cell that is cut off. It shows the bytes that load({signal}) returns. */
-export const ShowAll = props => html` <button class="link" onClick=${() => showDialog(html`<${Viewer} ...${props} />`)}>Show all</button>`;
+const Viewer = ({title, load, length, view = bytes => html`<${Content} bytes=${bytes} length=${length} />`}) => html`
+  <${Dialog} title=${title}><${Loaded} from=${useLoad(load, [])}>${view}<//><//>`;
+
+/** For a cell that is cut off. It shows the bytes that load({signal}) returns, or a view of its result. */
+export const ShowAll = props => html`<${IconButton} icon="expand" label="Show all" onClick=${() => showDialog(html`<${Viewer} ...${props} />`)} />`;
 
 export const ask = options => showDialog(html`<${Form} ...${options} />`);

@@ -1,22 +1,29 @@
 // The streams of the event store, and their events as they come.
-import {call, Failure, members, request, toMap} from './api.js';
+import {call, Failure, members, serverEvents, toMap} from './api.js';
 import {decode, escaped, preview, unescaped, utf8} from './bytes.js';
-import {ShowAll} from './dialog.js';
+import {Content, ShowAll} from './dialog.js';
 import {clock, count, counted, dateTime, duration} from './format.js';
-import {go, linkWith, pause, useLoad, useState} from './hooks.js';
-import {Badge, Card, Empty, Facts, html, Loaded, Page, Table} from './ui.js';
+import {go, linkWith, pause, useEffect, useLoad, useRef, useState} from './hooks.js';
+import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Page, Table} from './ui.js';
 
 const EVENTS_MAX = 200;
+const STREAMS_MAX = 500;
 const DATA_SHOWN = 300;
 const TEXT_PER_SECOND = 256 << 10;
 
 const isEvent = event => event.time > 0 && !event.deleted && !event.truncated;
-const cut = event => ({...event, data: preview(event.data, DATA_SHOWN), isCut: event.data.length > DATA_SHOWN});
+const cut = event => ({...event, id: preview(event.id, 40), metadata: preview(event.metadata ?? '', DATA_SHOWN), data: preview(event.data, DATA_SHOWN)});
 
-async function readData({stream, version}, options) {
+async function readWhole({stream, version}, options) {
   const [event] = (await call(['EVENT.READ', stream, 'FROM', version, 'COUNT', 1], options)).map(toMap);
-  return event?.version === version ? event.data : Promise.reject(new Failure('ERR This event has been removed.'));
+  return event?.version === version && isEvent(event) ? event : Promise.reject(new Failure('ERR This event has been removed.'));
 }
+
+const details = ({id, type, time, position, metadata, data}) => html`
+  <${Facts} facts=${{Type: preview(type) || '–', Time: dateTime(time), Position: count(position)}} />
+  <div class="field">ID<code>${escaped(id) || '–'}</code></div>
+  ${metadata && html`<div class="field">Metadata<${Content} bytes=${metadata} /></div>`}
+  <div class="field">Data<${Content} bytes=${data} /></div>`;
 
 async function readBack(stream, from, amount, signal) {
   const command = stream === undefined ? ['EVENT.READALL'] : ['EVENT.READ', stream];
@@ -28,55 +35,48 @@ async function readBack(stream, from, amount, signal) {
 async function tail(stream, {signal: outer, previous, publish}) {
   const end = new AbortController();
   const signal = AbortSignal.any([outer, end.signal]);
-  document.addEventListener('visibilitychange', () => end.abort(), {signal});
   const path = stream === undefined
     ? `subscribe/all?from=$${(await members(signal).catch(() => null)) ? '&cluster=true' : ''}`
     : `subscribe/streams/${encodeURIComponent(decode(stream))}?from=$`;
   let events = [];
   try {
-    const reader = (await request(path, {signal})).body.pipeThrough(new TextDecoderStream()).getReader();
+    const batches = await serverEvents(path, TEXT_PER_SECOND, {signal});
     events = await readBack(stream, undefined, EVENTS_MAX, signal); // after subscribing, so that none is missed
     publish({events, isSample: previous?.isSample});
-    for (let text = '', second, amount; ; await pause(100, signal)) {
-      const part = await reader.read().catch(() => ({done: true}));
-      if (part.done) {
-        throw new Failure('OFFLINE The subscription has ended.');
-      }
-      const now = Math.floor(Date.now() / 1000);
-      amount = (now === second ? amount : 0) + part.value.length;
-      second = now;
-      if (amount > TEXT_PER_SECOND) {
-        return {events, isSample: true};
-      }
-      const messages = (text + part.value).split('\n\n');
-      text = messages.pop();
-      const added = messages.filter(each => !each.includes('event: checkpoint\n'))
-        .map(each => JSON.parse(/^data: ([^\n]*)/m.exec(each)?.[1] ?? '{}')).filter(isEvent)
-        .map(event => cut({...event, stream: utf8(event.streamId), type: utf8(event.eventType), data: atob(event.data)}))
+    for await (const batch of batches) {
+      const added = batch.map(data => JSON.parse(data)).filter(isEvent)
+        .map(event => cut({
+          ...event, stream: utf8(event.streamId), id: utf8(event.eventId), type: utf8(event.eventType), metadata: utf8(event.metadata ?? ''), data: atob(event.data),
+        }))
         .filter(event => !events.some(known => known.version === event.version && known.stream === event.stream));
       publish({events: (events = [...added.reverse(), ...events].slice(0, EVENTS_MAX))});
+      await pause(100, signal);
     }
+    return {events};
   } catch (error) {
-    return signal.aborted ? {events} : Promise.reject(error);
+    return error.code === 'TOOLARGE' ? {events, isSample: true} : Promise.reject(error);
   } finally {
     end.abort();
   }
 }
 
-function Streams({stream}) {
-  const streams = useLoad(async ({signal, previous = []}) => {
-    const events = await readBack(undefined, undefined, 1000, signal);
-    const latest = new Map([...previous, ...events.reverse()].map(event => [event.stream, event]));
-    return [...latest.values()].sort((a, b) => b.time - a.time).slice(0, 500).sort((a, b) => (a.stream < b.stream ? -1 : 1));
-  }, [], 10_000);
+/** The last event of each stream, by the stream's name. */
+function lastOfEach(events) {
+  const latest = new Map(events.toSorted((a, b) => a.version - b.version).map(event => [event.stream, event]));
+  return [...latest.values()].sort((a, b) => b.time - a.time).slice(0, STREAMS_MAX).sort((a, b) => (a.stream < b.stream ? -1 : 1));
+}
+
+/** The feed keeps the list up to date: polling would be load on the server. */
+function Streams({stream, seen}) {
+  const streams = useLoad(({signal}) => readBack(undefined, undefined, 1000, signal), []);
   return html`
-    <${Card} title="Recently written streams">
+    <${Card} title="Recently written streams" tools=${html`<${IconButton} icon="reload" label="Read again" onClick=${streams.reload} />`}>
       <div class="toolbar">
         <input type="search" class="wide" data-main aria-label="Stream" placeholder="Open any stream by its name" onChange=${({target}) => go({stream: target.value || null})} />
       </div>
       <div class="tree">
         <div class="row"><a href=${linkWith({stream: null})} aria-current=${stream === undefined}><b>All streams</b></a></div>
-        <${Loaded} from=${streams} needs="+event.readall allkeys">${list => list.map(({stream: name, version}) => html`
+        <${Loaded} from=${streams} needs="+event.readall allkeys">${events => lastOfEach([...events, ...seen]).map(({stream: name, version}) => html`
           <div class="row">
             <a href=${linkWith({stream: escaped(name)})} aria-current=${name === stream}>
               <span class="name">${preview(name)}</span><small title="The last version">v${count(version)}</small>
@@ -87,17 +87,23 @@ function Streams({stream}) {
     <//>`;
 }
 
-function StreamFacts({stream}) {
-  const {data} = useLoad(({signal}) => call(['EVENT.INFO', stream], {signal}).then(toMap), [], 2000);
+/** Asks again only if the feed has had a new event. */
+function StreamFacts({stream, version}) {
+  const newest = useRef();
+  newest.current = version;
+  const {data} = useLoad(async ({signal, previous}) => (previous && previous.asOf === newest.current
+    ? previous
+    : {asOf: newest.current, ...toMap(await call(['EVENT.INFO', stream], {signal}))}), [], 1000);
   const retention = data && [data['max-count'] && counted(data['max-count'], 'event'), data['max-age'] && duration(data['max-age'])].filter(Boolean);
   return data && html`<${Facts} facts=${{Events: count(data.events), 'Next version': count(data['next-version']), Retention: retention.join(', ') || 'all events'}} />`;
 }
 
-function Feed({stream}) {
+function Feed({stream, onEvents}) {
   const [{isLive, from}, setMode] = useState({isLive: true});
   const feed = useLoad(
     options => (isLive ? tail(stream, options) : readBack(stream, from, EVENTS_MAX, options.signal).then(events => ({events}))),
     [isLive, from], isLive ? 1000 : undefined);
+  useEffect(() => feed.data && onEvents(feed.data.events), [feed.data]);
   const before = feed.data?.events.at(-1)?.[stream === undefined ? 'position' : 'version'] - 1;
   const tools = html`
     ${isLive && !feed.error && html`<${Badge} tone="good">${feed.data?.isSample ? 'live, too fast to show all' : 'live'}<//>`}
@@ -106,14 +112,18 @@ function Feed({stream}) {
   const isToday = time => new Date(time).toDateString() === new Date().toDateString();
   return html`
     <${Card} title=${stream === undefined ? 'All streams' : html`<span class="mono">${preview(stream)}</span>`} tools=${tools}>
-      ${stream !== undefined && html`<${StreamFacts} stream=${stream} />`}
+      ${stream !== undefined && html`<${StreamFacts} stream=${stream} version=${feed.data?.events[0]?.version} />`}
       <${Loaded} from=${feed} needs=${stream === undefined ? '+event.readall +event.subscribeall allkeys' : '+event.read +event.subscribe'}>${({events}) => html`
         <${Table} rows=${events} empty=${html`<${Empty} title="No events">Those that EVENT.APPEND adds appear here at once.<//>`} columns=${[
           {title: 'Time', kind: 'tight', cell: ({time}) => (isToday(time) ? clock(time) : dateTime(time))},
           ...(stream === undefined ? [{title: 'Stream', kind: 'mono tight', cell: event => html`<a href=${linkWith({stream: escaped(event.stream)})}>${preview(event.stream, 30)}</a>`}] : []),
           {title: 'Version', kind: 'number tight', cell: ({version}) => count(version)},
           {title: 'Type', kind: 'tight', cell: ({type}) => type && html`<${Badge}>${preview(type, 30)}<//>`},
-          {title: 'Data', kind: 'mono', cell: event => html`${event.data}${event.isCut && html`<${ShowAll} title="Data" load=${options => readData(event, options)} />`}`},
+          {title: 'Data', kind: 'mono fill', cell: event => html`
+            <div>
+              <span>${event.data}<small>${[event.id && `ID ${event.id}`, event.metadata].filter(Boolean).join(' · ')}</small></span>
+              <${ShowAll} title="Version ${event.version} of ${preview(event.stream, 60)}" load=${options => readWhole(event, options)} view=${details} />
+            </div>`},
         ]} />`}
       <//>
     <//>`;
@@ -121,8 +131,12 @@ function Feed({stream}) {
 
 export function Events({route}) {
   const stream = route.stream === undefined ? undefined : unescaped(route.stream);
+  const [seen, setSeen] = useState([]);
+  const onEvents = events => setSeen(older => lastOfEach([...older, ...events]));
   return html`
     <${Page} title="Events" about="The streams of the event store, newest events first.">
-      <div class="split narrow"><${Streams} stream=${stream} /><${Feed} key=${`${stream === undefined}${stream}`} stream=${stream} /></div>
+      <div class="split narrow">
+        <${Streams} stream=${stream} seen=${seen} /><${Feed} key=${`${stream === undefined}${stream}`} stream=${stream} onEvents=${onEvents} />
+      </div>
     <//>`;
 }

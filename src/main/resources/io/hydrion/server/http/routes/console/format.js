@@ -18,7 +18,21 @@ export const size = unlessMissing(value => scaled(Number(value), 1024, [' B', ' 
 export const nanos = unlessMissing(value => scaled(Number(value), 1000, [' ns', ' µs', ' ms', ' s']));
 export const percent = unlessMissing(share => share.toLocaleString('en', {style: 'percent', maximumFractionDigits: 1}));
 export const clock = millis => new Date(millis).toLocaleTimeString('en-GB');
+export const preciseClock = millis => `${clock(millis)}.${String(Math.floor(millis % 1000)).padStart(3, '0')}`;
 export const dateTime = millis => new Date(millis).toLocaleString('sv'); // as in ISO 8601
+
+/** Rounds the numbers of a column, given as text, to the same decimal places: at most 4, or 2 if some are large. */
+export function rounder(column) {
+  const numbers = column.filter(text => text !== null).map(Number).filter(Number.isFinite);
+  const most = numbers.some(number => Math.abs(number) >= 1000) ? 2 : 4;
+  const places = [0, 2].find(fewer => numbers.every(number => +number.toFixed(fewer) === +number.toFixed(most))) ?? most;
+  const fixed = new Intl.NumberFormat('en', {minimumFractionDigits: places, maximumFractionDigits: places});
+  return text => {
+    const magnitude = Math.abs(text);
+    return !Number.isFinite(magnitude) ? text
+      : magnitude >= 1e18 || (magnitude > 0 && magnitude < 10 ** -most) ? Number(text).toExponential(2) : fixed.format(text);
+  };
+}
 
 export const duration = unlessMissing(millis => {
   const seconds = Math.round(Number(millis) / 1000);

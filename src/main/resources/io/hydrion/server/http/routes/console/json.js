@@ -2,6 +2,7 @@
 import {call} from './api.js';
 import {decode, utf8} from './bytes.js';
 import {ask} from './dialog.js';
+import {Json} from './editor.js';
 import {counted, size} from './format.js';
 import {useLoad, useState} from './hooks.js';
 import {changeIf} from './types.js';
@@ -31,7 +32,7 @@ export function JsonValue({store, name, version, onChange}) {
     return {path, bytes, all, matches, text: all && visible(matches === 1 ? unwrapped(all) : all)};
   }, [typed, version]);
   const edit = ({path, all, text}) => ask({
-    title: 'Edit the value', confirm: 'Save', fields: [{label: 'Value', value: utf8(text), isLong: true}],
+    title: 'Edit the value', confirm: 'Save', fields: [{label: 'Value', value: utf8(text), isJson: true}],
     action: value => changeIf(['JSON.GET', name, ...LAYOUT, path], all, ['JSON.SET', name, path, value, 'XX'], store).then(onChange),
   });
   return html`
@@ -46,6 +47,6 @@ export function JsonValue({store, name, version, onChange}) {
           <span class="wide">${counted(shown.matches, 'value')}</span>
           ${shown.text && shown.matches === 1 && html`<button onClick=${() => edit(shown)}>Edit</button>`}
         </div>
-        <pre class="value" tabindex="0">${shown.text}</pre>`}
+        <${Json} text=${shown.text ?? ''} />`}
     <//>`;
 }

@@ -9,7 +9,8 @@ import {Warnings} from './warnings.js';
 const POLL_MILLIS = 2000;
 const SAMPLES_MAX = 1800;
 const POINTS_MAX = 150;
-const COUNTS = ['millis', 'commands', 'hits', 'misses', 'evicted', 'expired', 'errors'];
+const COUNTS = ['millis', 'commands', 'monitoring', 'hits', 'misses', 'evicted', 'expired', 'errors'];
+const MONITORING_USUAL = 50; // commands a second, more than a dozen consoles send
 const RANGES = {5: '5 min', 15: '15 min', 60: '1 hour'};
 const MEMORY_PARTS = ['keys', 'replication', 'clients', 'queries', 'events', 'other'];
 
@@ -38,6 +39,7 @@ function Figures({history, minutes}) {
   const shown = thinned(mapColumns(history, values => values.slice(first)));
   const rate = name => shown[name].map((value, at) => (1000 * value) / shown.millis[at]);
   const hitRate = shown.hits.map((hits, at) => (hits + shown.misses[at] ? hits / (hits + shown.misses[at]) : null));
+  const monitoring = rate('monitoring').some(value => value > MONITORING_USUAL) && {monitoring: rate('monitoring')};
   const now = mapColumns(history, values => values.at(-1));
   const rateNow = name => compact((1000 * now[name]) / now.millis);
   const used = MEMORY_PARTS.reduce((sum, part) => sum + now[`memory_${part}`], 0);
@@ -54,7 +56,7 @@ function Figures({history, minutes}) {
       <${Stat} label="Keys" value=${compact(now.keys)} note="${rateNow('evicted')} evicted/s" />
     </div>
     <div class="grid">
-      ${chart('Operations per second', compact, {commands: rate('commands'), errors: rate('errors')})}
+      ${chart('Operations per second', compact, {commands: rate('commands'), errors: rate('errors'), ...monitoring})}
       ${chart('Hit rate', percent, {'reads that found their key': hitRate}, {top: 1})}
       ${chart('Latency', nanos, {median: shown.p50_ns, p99: shown.p99_ns})}
       ${chart('Memory by part', size, Object.fromEntries(MEMORY_PARTS.map(part => [part, shown[`memory_${part}`]])), {isStacked: true, isBytes: true})}

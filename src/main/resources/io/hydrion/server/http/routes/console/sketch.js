@@ -1,6 +1,7 @@
 // A filter or a sketch: its parameters, what it can list, and a field to ask it about an item.
 import {call} from './api.js';
 import {preview, unescaped} from './bytes.js';
+import {rounder} from './format.js';
 import {useLoad, useState} from './hooks.js';
 import {Facts, html, Loaded, Table} from './ui.js';
 
@@ -18,9 +19,9 @@ export const SKETCHES = {
     columns: ['Item', 'Count'], list: key => ['TOPK.LIST', key, 'WITHCOUNT'], rows: pairs,
   },
   'TDIS-TYPE': {
-    label: 't-digest', family: 'TDIGEST', subject: 'a number', ask: 'CDF', answer: ([fraction]) => `Fraction below it: ${fraction}`,
+    label: 't-digest', family: 'TDIGEST', subject: 'a number', ask: 'CDF', answer: ([fraction]) => `Fraction below it: ${Number(Number(fraction).toFixed(4))}`,
     columns: ['Quantile', 'Value'], list: key => ['TDIGEST.QUANTILE', key, ...QUANTILES],
-    rows: values => values.map((value, at) => [QUANTILES[at], value]),
+    rows: values => values.map((value, at) => [QUANTILES[at], rounder(values)(value)]),
   },
 };
 

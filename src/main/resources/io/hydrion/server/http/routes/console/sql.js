@@ -3,20 +3,28 @@ import {call, Failure, toMap} from './api.js';
 import {decode, escaped, fromArray, message, preview, unescaped, utf8} from './bytes.js';
 import {Chart} from './chart.js';
 import {ask} from './dialog.js';
+import {Editor} from './editor.js';
 import {compact, count, counted, nanos, size} from './format.js';
-import {useEffect, useKept, useLoad, useRef, useState} from './hooks.js';
+import {useEffect, useKept, useLoad, useMemo, useRef, useState} from './hooks.js';
+import {gridColumns, isNumber, Save, tableFiles} from './results.js';
 import {Badge, Card, Empty, html, Icon, Loaded, Meter, Notice, Problem, Table} from './ui.js';
 import {useWalk, WALK_NEEDS} from './walk.js';
 
 const ROWS_MAX = 1000;
 const BARS_MAX = 50;
 const FILE_MAX = 64 << 20;
+const EXAMPLE = 'SELECT city, SUM(price) FROM sales GROUP BY city';
 const TOKEN = /--.*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|[\p{L}\p{N}_]+|\S/gu;
 const ENDS_FROM = /^(SELECT|WHERE|GROUP|HAVING|ORDER|LIMIT|WINDOW|UNION|INTERSECT|EXCEPT|VALUES|SET)$/;
 
 const tokensOf = statement => (statement.match(TOKEN) ?? []).filter(token => !/^(--|\/\*)/.test(token));
 const selectAll = name => `SELECT * FROM "${(decode(name) ?? '').replaceAll('"', '""')}" LIMIT 100`;
-const isNumber = type => /^(I\d|F\d|DECIMAL)/.test(type);
+
+/** The place that an error of the server names, for the editor. */
+function placeOf({message}) {
+  const [found, line, column] = /(?: at )?line (\d+), column (\d+):? ?/.exec(message) ?? [];
+  return found && {line: +line, column: +column, message: message.replace(/^ERR /, '').replace(found, '')};
+}
 
 /** The tables that a statement names, in their order: the command needs them as its keys. */
 function tablesOf(tokens) {
@@ -24,7 +32,7 @@ function tablesOf(tokens) {
   const scopes = [{}]; // one for each open parenthesis
   let last = '';
   let wantsTable = false;
-  for (const token of tokens) {
+  for (const [at, token] of tokens.entries()) {
     const word = token.toUpperCase();
     const name = token[0] === '"' ? token.slice(1, -1).replaceAll('""', '"') : token;
     const scope = scopes.at(-1);
@@ -39,7 +47,8 @@ function tablesOf(tokens) {
       Object.assign(scope, {isQuery: true, isFrom: false, isWith: word === 'WITH'});
     } else if (isTableNext) {
       wantsTable = /^(IF|NOT|EXISTS|LATERAL)$/.test(word);
-      if (!wantsTable && !local.has(name.toUpperCase())) {
+      const isFunction = scope.isFrom && tokens[at + 1] === '(';
+      if (!wantsTable && !isFunction && !local.has(name.toUpperCase())) {
         tables.add(name);
       }
     } else if (scope.isWith && (last === 'WITH' || last === ',')) {
@@ -47,7 +56,7 @@ function tablesOf(tokens) {
     } else if (word === 'FROM' && scope.isQuery && last !== 'DISTINCT') {
       wantsTable = scope.isFrom = true;
     } else {
-      wantsTable = /^(JOIN|INTO|UPDATE|TABLE)$/.test(word) || (word === ',' && !!scope.isFrom);
+      wantsTable = /^(JOIN|INTO|UPDATE|TABLE)$/.test(word) || (word === 'DESCRIBE' && at === 0) || (word === ',' && !!scope.isFrom);
     }
     last = word;
   }
@@ -81,17 +90,17 @@ function Result({result: {reply, keys, statement, store, millis}}) {
   const [names, types, allRows] = reply;
   const rows = allRows.slice(0, ROWS_MAX);
   const device = plan.data?.trim().split('\n').at(-1);
+  const [error, setError] = useState(null);
+  const whole = async () => tableFiles(allRows.length > ROWS_MAX ? await call(['TABLE.SQL_RO', keys.length, ...keys, statement], {store}) : reply);
   const tools = html`
     ${device && html`<span title=${device}><${Badge} tone="accent">${device.startsWith('GPU') ? 'GPU' : 'CPU'}<//></span>`}
-    <div class="tabs">${['Grid', 'Chart', 'Plan'].map(name => html`<button aria-current=${name === tab} onClick=${() => setTab(name)}>${name}</button>`)}</div>`;
-  const column = (name, at) => ({
-    title: html`${escaped(name)} <small>${types[at]}</small>`,
-    kind: isNumber(types[at]) ? 'number' : '',
-    cell: row => (row[at] === null ? html`<i>NULL</i>` : preview(/^F\d/.test(types[at]) && Number.isFinite(+row[at]) ? +row[at] : row[at])),
-  });
+    <div class="tabs">${['Grid', 'Chart', 'Plan'].map(name => html`<button aria-current=${name === tab} onClick=${() => setTab(name)}>${name}</button>`)}</div>
+    <${Save} load=${whole} onError=${setError} />`;
+  const columns = gridColumns(names, types, rows);
   return html`
     <${Card} title=${html`${allRows.length > ROWS_MAX && 'The first '}${counted(rows.length, 'row')} <small>in ${nanos(1e6 * millis)}</small>`} tools=${tools}>
-      ${tab === 'Grid' && html`<${Table} rows=${rows} max=${ROWS_MAX} columns=${names.map(column)} empty=${html`<${Empty} title="No rows" />`} />`}
+      ${error && html`<${Problem} error=${error} />`}
+      ${tab === 'Grid' && html`<${Table} rows=${rows} max=${ROWS_MAX} columns=${columns} empty=${html`<${Empty} title="No rows" />`} />`}
       ${tab === 'Chart' && html`<${Plot} names=${names} types=${types} rows=${rows} />`}
       ${tab === 'Plan' && html`<${Loaded} from=${plan} needs="+table.explain">${text => html`<pre class="value">${text}</pre>`}<//>`}
     <//>`;
@@ -109,7 +118,7 @@ export function Sql({store, table}) {
   const [open, setOpen] = useState(table && unescaped(table));
   const [text, setText] = useKept(`statement ${table}`, open ? selectAll(open) : '');
   const [version, setVersion] = useState(0);
-  const [{running, result, done, error}, setState] = useState({});
+  const [{running, result, done, error, place}, setState] = useState({});
   const tables = useWalk({store, type: 'table', version});
   const picker = useRef();
   useEffect(() => () => running?.abort(), [running]);
@@ -135,13 +144,17 @@ export function Sql({store, table}) {
       if (abort.signal.aborted) {
         setState({error: isChange && new Failure('ERR Stopped waiting. The statement may have run.')});
       } else {
-        setState({error: error.message === 'ERR no such key' ? new Failure(`ERR This store has no table ${keys.map(escaped).join(', or none named ')}.`) : error});
+        setState({error: error.message === 'ERR no such key' ? new Failure(`ERR This store has no table ${keys.map(escaped).join(', or none named ')}.`) : error, place: placeOf(error)});
       }
     }
   };
+  const edit = change => {
+    setText(change);
+    setState(last => (last.place ? {} : last));
+  };
   const choose = name => {
     setOpen(name);
-    setText(last => (last.trim() === '' || (open && last === selectAll(open)) ? selectAll(name) : last));
+    edit(last => (last.trim() === '' || (open && last === selectAll(open)) ? selectAll(name) : last));
   };
   const load = file => file && ask({
     title: `Load ${file.name}`, confirm: 'Load',
@@ -157,6 +170,7 @@ export function Sql({store, table}) {
       choose(name);
     },
   });
+  const shown = useMemo(() => result && html`<${Result} result=${result} />`, [result]); // not drawn again with each key
   const onDrop = event => {
     event.preventDefault();
     load(event.dataTransfer.files[0]);
@@ -185,9 +199,7 @@ export function Sql({store, table}) {
       <//>
       <div class="stack">
         <${Card}>
-          <textarea class="mono editor" data-main aria-label="SQL" rows="6" spellcheck=${false} value=${text}
-            placeholder="SELECT city, SUM(price) FROM sales GROUP BY city" onInput=${({target}) => setText(target.value)}
-            onKeyDown=${event => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !running && run()} />
+          <${Editor} language="sql" label="SQL" isMain value=${text} placeholder=${EXAMPLE} error=${place} onChange=${edit} onRun=${() => running || !text.trim() || run()} />
           <footer>
             <span><kbd>Ctrl Enter</kbd> runs the statement</span>
             ${running
@@ -196,9 +208,9 @@ export function Sql({store, table}) {
           </footer>
         <//>
         ${running && html`<div class="empty loading" role="status">Running…</div>`}
-        ${error && html`<${Problem} error=${error} />`}
+        ${error && !place && html`<${Problem} error=${error} />`}
         ${done && html`<${Notice} tone="good" title=${done} />`}
-        ${result && html`<${Result} result=${result} />`}
+        ${shown}
       </div>
     </div>`;
 }

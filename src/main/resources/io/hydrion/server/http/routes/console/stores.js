@@ -4,12 +4,16 @@ import {escaped, preview} from './bytes.js';
 import {Chart} from './chart.js';
 import {ask} from './dialog.js';
 import {count, duration, nanos, percent, size} from './format.js';
-import {link, linkWith, useLoad, useState} from './hooks.js';
+import {go, link, linkWith, useLoad, useState} from './hooks.js';
 import {Badge, Card, Empty, Facts, html, Loaded, Meter, NodePicker, Page, Problem, Table} from './ui.js';
 import {SLOTS, useWalk, WALK_NEEDS} from './walk.js';
 
 const SAMPLE_SECONDS = 5;
 const TOP = 10;
+const POLICIES = [
+  'auto', 'allkeys-adaptive', 'allkeys-lru', 'allkeys-lfu', 'allkeys-random', 'volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl',
+  'noeviction', 'fifo', 'ttl', 'session',
+];
 
 const parameterOf = store => (store.number ? store.name : '');
 const keyLink = (store, name) => html`<a href=${link({view: 'keys', store, key: escaped(name)})}>${preview(name, 80)}</a>`;
@@ -121,20 +125,55 @@ function Details({store, node, onChange}) {
     </div>`;
 }
 
+function create(onCreated) {
+  const options = ['MAXMEMORY', 'POLICY', 'TTL', 'ENGINE', 'MAXDISK', 'COMPRESSION'];
+  ask({
+    title: 'New store', confirm: 'Create', text: 'A database with a name and limits of its own. The engines hybrid and disk need a memory limit.',
+    fields: [
+      {label: 'Name'},
+      {label: 'Memory limit', placeholder: 'none, or a size such as 200mb'},
+      {label: 'Policy', options: POLICIES},
+      {label: 'Default TTL', placeholder: 'none, or seconds'},
+      {label: 'Engine', options: ['memory', 'hybrid', 'disk']},
+      {label: 'Disk limit', placeholder: 'none, or a size such as 10gb'},
+      {label: 'Compression', options: ['none', 'lz4', 'zstd', 'brotli']},
+    ],
+    action: async (name, ...values) => {
+      await call(['STORE.CREATE', name, ...values.flatMap((value, at) => (value && value !== 'none' ? [options[at], value] : []))]);
+      onCreated(name);
+    },
+  });
+}
+
+/** The store that more memory would help most; without estimates, one with a limit. */
+function mostTelling(list) {
+  const gain = store => store.estimated_hit_ratio_2x - store.estimated_hit_ratio_1x;
+  return list.filter(store => gain(store) >= 0).sort((a, b) => gain(b) - gain(a))[0] ?? list.find(({maxmemory}) => maxmemory) ?? list[0];
+}
+
 export function Stores({route: {store: chosen, node}}) {
-  const stores = useLoad(async ({signal}) => {
+  const stores = useLoad(async ({signal, previous}) => {
     const names = pairs(await call(['STORE.LIST'], {signal})).map(([name]) => name);
     // The totals come first, or what the stores count meanwhile would seem to be of database 0.
-    const [reply] = await pipeline([onNode(node, ['INFO', 'stats', 'memory', 'errorstats'])], {signal});
+    const [reply] = previous?.denial ? [previous.denial] : await pipeline([onNode(node, ['INFO', 'stats', 'memory', 'errorstats'])], {signal});
     const info = infoFields(orElse(reply, ''));
     const list = (await all(names.map(name => onNode(node, ['STORE.INFO', name])), {signal})).map(store => ({...toMap(store), info}));
-    return list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, info) : store));
+    return {
+      list: list.map(store => (store.number === 0 && !store.maxmemory ? asRest(store, list, info) : store)),
+      first: previous?.first ?? mostTelling(list)?.name, // it must not change under the reader
+      denial: reply.code === 'NOPERM' && reply, // each further one would be an error of the server
+    };
   }, [node], 3000);
   const hitRate = ({hits, misses}) => hits / (hits + misses);
+  const onCreated = store => {
+    go({store});
+    stores.reload();
+  };
+  const tools = html`<${NodePicker} node=${node} /><button class="primary" onClick=${() => create(onCreated)}>New store</button>`;
   return html`
-    <${Page} title="Stores" about="Is it the right size?" tools=${html`<${NodePicker} node=${node} />`}>
-      <${Loaded} from=${stores} needs="+store.list +store.info">${list => {
-        const shown = list.find(({name}) => name === chosen) ?? list.find(store => store.estimated_hit_ratio_1x) ?? list.find(({maxmemory}) => maxmemory) ?? list[0];
+    <${Page} title="Stores" about="Is it the right size?" tools=${tools}>
+      <${Loaded} from=${stores} needs="+store.list +store.info">${({list, first}) => {
+        const shown = list.find(({name}) => name === chosen) ?? list.find(({name}) => name === first) ?? list[0];
         return html`
           <${Card}>
             <${Table} rows=${list} max=${1000} columns=${[

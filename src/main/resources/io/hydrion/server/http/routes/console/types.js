@@ -51,7 +51,7 @@ export const TYPES = {
       contentType ? ['EVAL', REPLACE_DOCUMENT, 1, key, old, value] : ['SET', key, value, 'IFEQ', old, 'KEEPTTL'],
   },
   [JSON_TYPE]: {
-    label: 'json', fields: [VALUE],
+    label: 'json', fields: [{label: 'Value', isJson: true}],
     add: (key, value) => ['JSON.SET', key, '$', value, 'NX'],
   },
   hash: {
@@ -62,6 +62,8 @@ export const TYPES = {
     current: (key, [field]) => ['HGET', key, field],
     edit: (key, [field], value) => ['HSETEX', key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, value],
     remove: (key, [field]) => ['HDEL', key, field],
+    ttls: (key, rows) => ['HPTTL', key, 'FIELDS', rows.length, ...rows.map(([field]) => field)],
+    expire: (key, [field], seconds) => [...(seconds ? ['HEXPIRE', key, seconds] : ['HPERSIST', key]), 'FIELDS', 1, field],
   },
   list: {
     length: 'LLEN', noun: 'element', columns: ['Index', 'Value'], fields: [VALUE],
@@ -112,16 +114,23 @@ export const TYPES = {
   },
   table: {
     page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
-    rows: ([columns, , items], from, count) => ({columns, ...ranked(rows => rows)(items, from, count)}),
+    rows: ([columns, types, items], from, count) => ({columns, types, ...ranked(rows => rows)(items, from, count)}),
   },
   ...SKETCHES,
 };
 
-const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
+export const conflict = () => new Failure('ERR Nothing was changed: the value is not what it was when it was shown, or this exists already.');
+
+/** The error of one of the scripts above, as if its command had been sent alone: they are not the user's business. */
+const withoutScript = error => Object.assign(error, {
+  message: error.message.replace(/ script: [0-9a-f]{40}, on .*|, with args beginning with: .*|@?user_script:\d+: /gs, '').replace(/^ERR ACL failure in script:/, 'NOPERM'),
+});
+
+const lacksScripts = error => error.code === 'NOPERM' || error.message.startsWith("ERR unknown command 'EVAL'");
 
 /** Runs one of the changes above, and fails if it has done nothing. */
 export async function change(command, store) {
-  if (!(await call(command, {store}))) {
+  if (!(await call(command, {store}).catch(error => Promise.reject(withoutScript(error))))) {
     throw conflict();
   }
 }
@@ -130,8 +139,8 @@ export async function change(command, store) {
 export async function changeIf(check, expected, command, store) {
   const script = ['EVAL', IF_SAME, 1, check[1], expected === null ? '' : `=${expected}`, check.length, ...check, ...command];
   const replies = await call(script, {store}).catch(async error => {
-    if (error.code !== 'NOPERM') {
-      throw error;
+    if (!lacksScripts(error)) {
+      throw withoutScript(error);
     }
     return (await call(check, {store})) === expected ? [await call(command, {store})] : null;
   });

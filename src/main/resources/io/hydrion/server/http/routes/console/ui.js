@@ -15,6 +15,7 @@ const ICONS = {
   workbench: 'M4 6l6 6-6 6M13 18h7',
   events: 'M13 3L5 14h6l-1 7 8-11h-6z',
   activity: 'M4 6h16M4 12h16M4 18h10',
+  live: 'M12 12v.1M8 8a5.6 5.6 0 0 0 0 8M16 8a5.6 5.6 0 0 1 0 8M5 5a10 10 0 0 0 0 14M19 5a10 10 0 0 1 0 14',
   chevron: 'M9 6l6 6-6 6',
   check: 'M5 13l4 4L19 7',
   warning: 'M12 4L2 20h20zM12 10v4M12 17v.1',
@@ -23,6 +24,9 @@ const ICONS = {
   reload: 'M20 12a8 8 0 1 1-3-6.2L20 8M20 3v5h-5',
   trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13',
   edit: 'M4 20l1-5L16 4l4 4L9 19z',
+  clock: 'M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7v5l3 2',
+  expand: 'M14 4h6v6M20 4l-6 6M10 20H4v-6M4 20l6-6',
+  download: 'M12 4v12M7 11l5 5 5-5M4 20h16',
   upload: 'M12 16V4M7 9l5-5 5 5M4 20h16',
 };
 

@@ -2,15 +2,19 @@
 import {all, call, Failure, orElse, pipeline} from './api.js';
 import {escaped, plainText, preview} from './bytes.js';
 import {ask, ShowAll} from './dialog.js';
+import {Json} from './editor.js';
 import {count, counted, duration, size} from './format.js';
 import {go, link, useLoad, useState} from './hooks.js';
 import {JsonValue} from './json.js';
+import {formatted} from './layout.js';
+import {gridColumns} from './results.js';
 import {SKETCHES, SketchValue} from './sketch.js';
-import {change, changeIf, JSON_TYPE, typeLabel, TYPES} from './types.js';
+import {change, changeIf, conflict, JSON_TYPE, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
 
 const PAGE_ROWS = 100;
-const CELL_BYTES = 500;
+const CELL_BYTES = 200;
+const SHORT_BYTES = 24; // what any cell has room for
 const PAGE_BYTES = 256 << 10; // also the most that can be edited
 
 /** The cursors that have led to the page, and the buttons that change them. */
@@ -29,11 +33,19 @@ function usePager() {
   return [trail.at(-1), pager];
 }
 
+/** Asks for seconds, or for '' if the key or field shall not expire. */
+const askTtl = (noun, millis, action) => ask({
+  title: 'Time to live', text: `Leave it empty for a ${noun} that never expires.`, confirm: 'Save',
+  fields: [{label: 'Seconds', value: millis >= 0 ? Math.ceil(Number(millis) / 1000) : ''}],
+  action: seconds => (/^([1-9]\d*)?$/.test(seconds) ? action(seconds) : Promise.reject(new Failure('ERR Give a whole number above 0.'))), // 0 would delete it
+});
+
 function StringValue({store, name, version, onChange}) {
   const [from, pager] = usePager();
+  const [isRaw, setRaw] = useState(false);
   const page = useLoad(async ({signal}) => {
     const [length, bytes] = await all([['STRLEN', name], ['GETRANGE', name, from, from + PAGE_BYTES - 1]], {store, signal});
-    return {length, bytes};
+    return {length, bytes, json: length === bytes.length && formatted(plainText(bytes))};
   }, [from, version]);
   const edit = old => ask({
     title: 'Edit the value', confirm: 'Save', fields: [{label: 'Value', value: old, isLong: true}],
@@ -43,12 +55,16 @@ function StringValue({store, name, version, onChange}) {
       onChange();
     },
   });
-  return html`<${Loaded} from=${page} needs="+strlen +getrange">${({length, bytes}) => html`
+  return html`<${Loaded} from=${page} needs="+strlen +getrange">${({length, bytes, json}) => html`
     <div class="toolbar">
-      <span class="wide">${plainText(bytes) === null ? (length > bytes.length ? 'Shown with escapes' : 'Binary, shown with escapes') : 'Text'} · ${counted(length, 'byte')}</span>
+      <span class="wide">${plainText(bytes) === null ? (length > bytes.length ? 'Shown with escapes' : 'Binary, shown with escapes') : json ? 'JSON' : 'Text'} · ${counted(length, 'byte')}</span>
+      ${json && html`
+        <div class="tabs">
+          <button aria-current=${!isRaw} onClick=${() => setRaw(false)}>Formatted</button><button aria-current=${isRaw} onClick=${() => setRaw(true)}>As stored</button>
+        </div>`}
       ${length === bytes.length && html`<button onClick=${() => edit(bytes)}>Edit</button>`}
     </div>
-    <pre class="value" tabindex="0">${plainText(bytes) ?? escaped(bytes)}</pre>
+    ${json && !isRaw ? html`<${Json} text=${json} />` : html`<pre class="value" tabindex="0">${plainText(bytes) ?? escaped(bytes)}</pre>`}
     ${length > bytes.length && pager(from + PAGE_BYTES < length ? from + PAGE_BYTES : null, `From byte ${count(from)}. Too large to edit here.`)}`}
   <//>`;
 }
@@ -59,7 +75,10 @@ function Collection({store, name, type, version, onChange}) {
   const page = useLoad(async ({signal}) => {
     const read = async rows => commands.rows(await call(commands.page(name, from, rows), {store, signal}), from, rows);
     const length = commands.length && (await call([commands.length, name], {store, signal}));
-    return {length, ...(await read(PAGE_ROWS).catch(error => (error.code === 'TOOLARGE' ? read(1) : Promise.reject(error))))};
+    const found = await read(PAGE_ROWS).catch(error => (error.code === 'TOOLARGE' ? read(1) : Promise.reject(error)));
+    const [reply] = commands.ttls && found.rows.length ? await pipeline([commands.ttls(name, found.rows)], {store, signal}) : [];
+    const ttls = Array.isArray(reply) ? new Map(found.rows.map((row, at) => [row, reply[at]])) : null; // the user may lack the right
+    return {length, ttls, ...found};
   }, [String(from), version]);
   const run = async (command, check, expected) => {
     await (check ? changeIf(check, expected, command, store) : change(command, store));
@@ -78,22 +97,30 @@ function Collection({store, name, type, version, onChange}) {
     title: `Remove this ${commands.noun}?`, text: html`<code>${row.map(cell => preview(cell, 80)).join(' → ')}</code>`,
     confirm: 'Remove', isDanger: true, action: () => run(commands.remove(name, row), commands.current?.(name, row), row.at(-1)),
   });
+  const expire = row => askTtl(commands.noun, page.data.ttls.get(row), async seconds => {
+    const [outcome] = await call(commands.expire(name, row, seconds), {store});
+    return outcome === -2 ? Promise.reject(conflict()) : onChange();
+  });
+  const expiry = {title: 'Expires', kind: 'tight', cell: row => (page.data.ttls.get(row) >= 0 ? `in ${duration(page.data.ttls.get(row))}` : html`<i>–</i>`)};
   const buttons = {
-    kind: 'actions',
+    kind: 'actions tight',
     cell: row => html`
+      ${page.data.ttls && html`<${IconButton} icon="clock" label="Time to live" onClick=${() => expire(row)} />`}
       ${commands.edit && row.at(-1).length <= PAGE_BYTES && html`<${IconButton} icon="edit" label="Edit" onClick=${() => edit(row)} />`}
       <${IconButton} icon="trash" label="Remove" onClick=${() => remove(row)} />`,
   };
-  const column = (title, at) => ({title: escaped(title), kind: 'mono', cell: row => (row[at] === null ? html`<i>NULL</i>` : html`
-    ${preview(row[at], CELL_BYTES)}${row[at].length > CELL_BYTES && html`<${ShowAll} title=${escaped(title)} load=${() => row[at]} />`}`)});
-  return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, columns = commands.columns}) => html`
+  const column = (title, at) => ({title, kind: /^(Index|ID|Score|Field)$/.test(title) ? 'mono short' : 'mono fill', cell: ({[at]: cell}) => html`
+    <div>
+      <span>${preview(cell, CELL_BYTES)}</span>${cell.length > SHORT_BYTES && html`<${ShowAll} title=${title} load=${() => cell} />`}
+    </div>`});
+  return html`<${Loaded} from=${page} needs="+@read">${({length, rows, next, ttls, types, columns = commands.columns}) => html`
     <div class="toolbar">
       <span class="wide">${commands.noun ? counted(length, commands.noun) : counted(columns.length, 'column')}</span>
       ${commands.add
         ? html`<button onClick=${add}>Add</button>`
         : html`<a class="button" href=${link({view: 'workbench', tab: 'sql', store, table: escaped(name)})}>Query or change with SQL</a>`}
     </div>
-    <${Table} rows=${rows} max=${Infinity} columns=${[...columns.map(column), ...(commands.remove ? [buttons] : [])]} />
+    <${Table} rows=${rows} max=${Infinity} columns=${types ? gridColumns(columns, types, rows) : [...columns.map(column), ...(ttls ? [expiry] : []), buttons]} />
     ${pager(next, `${counted(rows.length, 'row')} on this page`)}`}
   <//>`;
 }
@@ -114,17 +141,7 @@ export function Value({store, name, onChange}) {
     facts.reload();
     reload();
   };
-  const expire = () => ask({
-    title: 'Time to live', text: 'Leave it empty for a key that never expires.', confirm: 'Save',
-    fields: [{label: 'Seconds', value: facts.data.ttl >= 0 ? Math.ceil(Number(facts.data.ttl) / 1000) : ''}],
-    action: async seconds => {
-      if (!/^([1-9]\d*)?$/.test(seconds)) {
-        throw new Failure('ERR Give a whole number above 0.'); // EXPIRE would delete the key
-      }
-      await call(seconds ? ['EXPIRE', name, seconds] : ['PERSIST', name], {store});
-      changed();
-    },
-  });
+  const expire = () => askTtl('key', facts.data.ttl, seconds => call(seconds ? ['EXPIRE', name, seconds] : ['PERSIST', name], {store}).then(changed));
   const leaveFor = key => {
     onChange();
     go({key});

@@ -1,0 +1,124 @@
+// What happens right now: the commands of MONITOR, and published messages.
+import {call, messages} from './api.js';
+import {preview, unescaped, utf8} from './bytes.js';
+import {ask, ShowAll} from './dialog.js';
+import {count, counted, preciseClock} from './format.js';
+import {useLoad, useRef, useState} from './hooks.js';
+import {Badge, Card, Empty, html, Notice, Page, Problem, Table, Tabs} from './ui.js';
+
+const ROWS_MAX = 200;
+const ROW_BYTES = 16 << 10;
+const DRAW_MILLIS = 250;
+
+const isPattern = channel => /[*?[]/.test(channel);
+const inPath = bytes => bytes.replace(/[^\w*:-]/g, byte => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+const time = {title: 'Time', kind: 'tight', cell: row => preciseClock(row.time)};
+
+/** A copy: a slice would keep all of a long message in memory. */
+const cut = bytes => structuredClone(bytes.slice(0, ROW_BYTES));
+
+const FEEDS = {
+  commands: {
+    title: 'Commands', noun: 'command', needs: '+monitor',
+    about: 'MONITOR shows the commands that this node runs. It slows the server down while it is on.',
+    path: () => 'MONITOR',
+    row: line => {
+      const [, seconds, database, client, command] = /^([\d.]+) \[(\d+) (.*?)\] (".*)/s.exec(line) ?? [];
+      return command && {time: 1000 * seconds, database, source: client, text: cut(command), length: command.length};
+    },
+    columns: [
+      time,
+      {title: 'Database', kind: 'number tight', cell: ({database}) => database},
+      {title: 'Client', kind: 'mono tight', cell: ({source}) => preview(source)},
+      {title: 'Command', kind: 'mono fill', cell: ({text, length}) => {
+        const [, name, rest] = /^"(.*?)"(.*)/s.exec(text) ?? [, '', text]; // the server has escaped it
+        return html`
+          <div><span><b>${name.toUpperCase()}</b>${rest.slice(0, 300)}</span>${text.length > 80 && html`<${ShowAll} title="Command" length=${length} load=${() => text} />`}</div>`;
+      }},
+    ],
+  },
+  messages: {
+    title: 'Pub/Sub', noun: 'message', needs: '+subscribe +psubscribe allchannels',
+    about: 'Messages appear here as they are published. The console counts as a subscriber while it listens.',
+    // A user who may read a channel may not use any pattern that matches it.
+    path: channel => `${isPattern(channel) ? 'P' : ''}SUBSCRIBE/${inPath(unescaped(channel))}`,
+    row: parts => /^p?message$/.test(parts[0]) && {time: Date.now(), source: cut(parts.at(-2)), text: cut(parts.at(-1)), length: parts.at(-1).length},
+    columns: [
+      time,
+      {title: 'Channel', kind: 'mono tight', cell: ({source}) => preview(source, 60)},
+      {title: 'Message', kind: 'mono fill', cell: ({text, length}) => html`
+        <div><span>${preview(text, 300)}</span><${ShowAll} title="Message" length=${length} load=${() => text} /></div>`},
+    ],
+  },
+};
+
+const NOTHING = {rows: [], total: 0};
+
+/** Adds rows until it is stopped, or they come too fast. In a hidden tab, it waits. */
+function useFeed(feed, path, filter) {
+  const [seen, setSeen] = useState(NOTHING);
+  const fits = useRef();
+  fits.current = row => !filter || `${row.source} ${row.text}`.toLowerCase().includes(utf8(filter).toLowerCase());
+  const {data: isLive, error} = useLoad(async ({signal, publish}) => {
+    let [pending, timer] = [[], undefined];
+    const draw = () => {
+      const added = pending.reverse();
+      [pending, timer] = [[], undefined];
+      setSeen(({rows, total}) => ({rows: [...added.slice(0, ROWS_MAX), ...rows].slice(0, ROWS_MAX), total: total + added.length}));
+    };
+    for await (const batch of path ? messages(path, signal) : []) {
+      publish(true);
+      pending = pending.concat(batch.map(feed.row).filter(row => row && fits.current(row)));
+      timer ??= setTimeout(draw, DRAW_MILLIS);
+    }
+    return false;
+  }, [path], path ? 1000 : undefined);
+  return {rows: seen.rows.filter(fits.current), total: seen.total, isLive: isLive && !error, error, clear: () => setSeen(NOTHING)};
+}
+
+function Feed({feed}) {
+  const [channel, setChannel] = useState('*');
+  const [filter, setFilter] = useState('');
+  const [path, setPath] = useState(null); // not in the address: a link must not start MONITOR
+  const {rows, total, isLive, error, clear} = useFeed(feed, path, filter);
+  const hasChannels = feed === FEEDS.messages;
+  const hasEnded = ['TOOLARGE', 'NOPERM'].includes(error?.code);
+  const toggle = event => {
+    event.preventDefault();
+    setPath(path ? null : feed.path(channel || '*'));
+  };
+  const send = () => ask({
+    title: 'Publish a message', confirm: 'Publish',
+    fields: [{label: 'Channel', value: isPattern(channel) ? '' : unescaped(channel)}, {label: 'Message', isLong: true}],
+    action: (to, message) => call(['PUBLISH', to, message]),
+  });
+  return html`
+    <${Card}>
+      <div class="toolbar">
+        <form class="tools" onSubmit=${toggle}>
+          ${hasChannels && html`
+            <input class="mono" data-main aria-label="Channel or pattern" placeholder="A channel, or orders:*" spellcheck=${false}
+              readonly=${!!path} value=${channel} onInput=${({target}) => setChannel(target.value)} />`}
+          <button class=${path ? '' : 'primary'}>${hasEnded ? 'Reset' : path ? 'Stop' : 'Start'}</button>
+        </form>
+        <input type="search" class="wide" data-main aria-label="Filter" placeholder="Filter" value=${filter} onInput=${({target}) => setFilter(target.value)} />
+        ${isLive && html`<${Badge} tone="good">live<//>`}
+        ${hasChannels && html`<button onClick=${send}>Publish…</button>`}
+        <button disabled=${total === 0} onClick=${clear}>Clear</button>
+      </div>
+      ${error?.code === 'TOOLARGE'
+        ? html`<${Notice} tone="warning" title="Stopped: there is more than the console can show">hydrion cli keeps up with more.<//>`
+        : error && html`<${Problem} error=${error} needs=${feed.needs} />`}
+      <${Table} rows=${rows} columns=${feed.columns} empty=${html`<${Empty} title=${isLive ? `Waiting for ${feed.noun}s…` : 'Press Start'}>${feed.about}<//>`} />
+      ${total > 0 && html`<footer>${total > rows.length && `The newest ${count(rows.length)} of `}${counted(total, feed.noun)}</footer>`}
+    <//>`;
+}
+
+export function Live({route}) {
+  const tab = Object.hasOwn(FEEDS, route.tab) ? route.tab : 'commands';
+  const options = Object.fromEntries(Object.entries(FEEDS).map(([name, {title}]) => [name, title]));
+  return html`
+    <${Page} title="Live" about="What happens right now?" tools=${html`<${Tabs} name="tab" value=${tab} options=${options} />`}>
+      <${Feed} key=${tab} feed=${FEEDS[tab]} />
+    <//>`;
+}

@@ -1,0 +1,68 @@
+// Results in a grid, and as files.
+import {decode, escaped, preview, toArray, utf8} from './bytes.js';
+import {rounder} from './format.js';
+import {useState} from './hooks.js';
+import {html, Icon} from './ui.js';
+
+const CELL_BYTES = 1000;
+
+export const isNumber = type => /^(I\d|F\d|DECIMAL)/.test(type);
+
+/** The columns of a Table for the reply to a query. A cell's tooltip has what is rounded or cut off. */
+export const gridColumns = (names, types, rows) => names.map((name, at) => {
+  const type = types[at];
+  const show = /^(F\d|DECIMAL)/.test(type) ? rounder(rows.map(row => row[at])) : type === 'BOOL' ? cell => String(!!cell) : cell => preview(cell, CELL_BYTES);
+  return {
+    title: html`${escaped(name)} <small>${type}</small>`,
+    kind: isNumber(type) ? 'number' : 'line',
+    cell: ({[at]: cell}) => (cell === null ? html`<i>NULL</i>` : html`<span title=${preview(cell, CELL_BYTES)}>${show(cell)}</span>`),
+  };
+});
+
+// The functions below make bytes of exact values.
+
+/** As in RFC 4180. NULL is nothing, and an empty string is in quotes. */
+const csvCell = cell => (cell === null ? '' : /^$|[",\r\n]/.test(cell) ? `"${String(cell).replaceAll('"', '""')}"` : String(cell));
+const csv = rows => rows.map(row => `${row.map(csvCell).join(',')}\r\n`).join('');
+
+/** JSON has no bytes, so what is not UTF-8 gets the console's escapes. */
+const json = value => (Array.isArray(value) ? `[${value.map(json).join(',')}]`
+  : typeof value === 'string' ? utf8(JSON.stringify(decode(value) ?? escaped(value)))
+  : value instanceof Error ? utf8(JSON.stringify({error: value.message})) : String(value));
+
+/** The files for the reply to a query. */
+export function tableFiles([names, types, rows]) {
+  const typed = row => row.map((cell, at) => (types[at] === 'BOOL' && cell !== null ? !!cell : cell));
+  const keys = names.map((name, at) => json(names.indexOf(name) === at ? name : `${name}_${at + 1}`));
+  const member = (cell, at) => `${keys[at]}:${isNumber(types[at]) && /^-?\d/.test(cell) ? cell : json(cell)}`; // inf and nan are strings
+  return {
+    csv: () => csv([names, ...rows.map(typed)]),
+    json: () => `[${rows.map(row => `\n{${typed(row).map(member).join(',')}}`).join(',')}\n]\n`,
+  };
+}
+
+/** The files for the reply to any command. In CSV, each element of an array is a line. */
+export const replyFiles = reply => ({
+  csv: () => csv((Array.isArray(reply) ? reply : [reply]).map(row => [row].flat(Infinity).map(cell => (cell instanceof Error ? utf8(cell.message) : cell)))),
+  json: () => `${json(reply)}\n`,
+});
+
+/** Buttons that save one of the files that load() returns. */
+export function Save({load, onError}) {
+  const [isBusy, setBusy] = useState(false);
+  const save = async format => {
+    setBusy(true);
+    try {
+      const href = URL.createObjectURL(new Blob([toArray((await load())[format]())], {type: 'application/octet-stream'}));
+      Object.assign(document.createElement('a'), {href, download: `result.${format}`}).click();
+      setTimeout(() => URL.revokeObjectURL(href), 60_000); // some browsers read it later
+    } catch (error) {
+      onError(error);
+    }
+    setBusy(false);
+  };
+  return ['CSV', 'JSON'].map(format => html`
+    <button aria-label="Save as ${format}" title="Save as ${format}" disabled=${isBusy} onClick=${() => save(format.toLowerCase())}>
+      <${Icon} name="download" />${format}
+    </button>`);
+}
