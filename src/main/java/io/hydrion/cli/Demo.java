@@ -2,26 +2,17 @@ package io.hydrion.cli;
 
 import io.hydrion.cli.client.RespConnection;
 import io.hydrion.cli.client.Tool;
-import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
-import io.hydrion.engine.Server;
 import io.hydrion.util.Uninterruptibles;
-import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
-import io.hydrion.util.io.SocketNetwork;
-import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs a throw-away server with a {@link DemoShop} as its client. */
+/** Runs {@link DemoServers} with a {@link DemoShop} as their client. */
 @Command(
     name = "demo",
     description = {
@@ -29,15 +20,14 @@ import picocli.CommandLine.Option;
       "Only this machine can reach it. Ctrl-C stops it, and deletes its data."
     })
 final class Demo extends Tool {
-  private static final String HOST = "127.0.0.1";
-  private static final int TIMEOUT_MILLIS = 60_000;
-  private static final long TICK_MILLIS = 100;
-
   @Option(names = "--port", description = "for Redis clients; default: a free one")
   private int port;
 
   @Option(names = "--http-port", description = "for the console; default: a free one")
   private int httpPort;
+
+  @Option(names = "--cluster", description = "three shards, each with a replica")
+  private boolean isCluster;
 
   private volatile boolean isSignalled;
 
@@ -55,13 +45,13 @@ final class Demo extends Tool {
         };
     Runtime.getRuntime().addShutdownHook(new Thread(stop, "hydrion-demo-stop"));
     try {
-      Path folder = Files.createTempDirectory("hydrion-demo");
-      try (Server server =
-          Server.start(
-              config(folder), Clock.system(), Server.randomGenerator(), new FileDisk(), null)) {
-        serve(server);
-      } finally {
-        FileDisk.deleteTree(folder);
+      try (DemoServers servers = new DemoServers(() -> isSignalled)) {
+        if (isCluster) {
+          servers.startCluster(port, httpPort);
+        } else {
+          servers.startPair(port, httpPort);
+        }
+        serve(servers);
       }
       return 0;
     } catch (IOException e) {
@@ -74,53 +64,27 @@ final class Demo extends Tool {
     return 1;
   }
 
-  private Config config(Path folder) {
-    return Config.builder()
-        .bind(HOST)
-        .port(port)
-        .httpPort(httpPort)
-        .dir(folder)
-        .set("save", "")
-        .set("maxmemory", "128mb")
-        .set("maxmemory-policy", "allkeys-lru")
-        .build();
-  }
-
-  private void serve(Server server) throws IOException {
+  private void serve(DemoServers servers) throws IOException {
     DemoShop shop = new DemoShop();
-    try (RespConnection loader = connect(server, "loader")) {
+    try (RespConnection loader = servers.connect("loader")) {
       shop.fill(loader);
     }
-    out.printf("The console is at http://%s:%s/%n", HOST, server.httpPort());
-    out.printf("For a prompt, run: hydrion cli -p %s%n", server.port());
-    out.println("Ctrl-C stops the server, and deletes its data.");
+    try (RespConnection reports = servers.connect("reports")) {
+      DemoShop.trespass(reports);
+    }
+    servers.clearHistories();
+    out.printf("The console is at http://%s:%s/%n", DemoServers.HOST, servers.httpPort());
+    out.printf("For a prompt, run: hydrion cli -p %s%n", servers.port());
+    out.println("Ctrl-C stops the demo, and deletes its data.");
     out.flush();
-    while (pause(server)) {
-      try (RespConnection client = connect(server, "shop")) {
-        while (pause(server)) {
+    while (servers.pause()) {
+      try (RespConnection client = servers.connect("shop")) {
+        while (servers.pause()) {
           shop.tick(client);
         }
       } catch (IOException e) {
         // The visitor may have changed a key's type, dropped a store or killed the connection.
       }
-    }
-  }
-
-  /** Waits for the next tick; false if the demo ends. */
-  private boolean pause(Server server) {
-    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(TICK_MILLIS));
-    return !isSignalled && !server.isStopRequested();
-  }
-
-  private static RespConnection connect(Server server, String name) throws IOException {
-    RespConnection client =
-        RespConnection.open(new SocketNetwork(), HOST, server.port(), null, null, TIMEOUT_MILLIS);
-    try {
-      client.call("CLIENT", "SETNAME", name);
-      return client;
-    } catch (IOException e) {
-      client.close();
-      throw e;
     }
   }
 }

@@ -1,13 +1,16 @@
 package io.hydrion.cli;
 
 import io.hydrion.cli.client.RespConnection;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.UUID;
 
 /** The sample data and the traffic of {@link Demo}: a small shop. Its data does not grow. */
 final class DemoShop {
@@ -19,8 +22,11 @@ final class DemoShop {
   private static final int SALES = 50_000;
   private static final int ORDERS = 24;
   private static final int TICKS_A_WAVE = 900;
+  private static final int HOT_KEYS_SECONDS = 5;
 
   private static final List<String> COUNTRIES = List.of("US", "DE", "GB", "FR", "JP", "BR", "IN");
+  private static final List<String> CITIES =
+      List.of("Chicago", "Berlin", "London", "Paris", "Osaka", "São Paulo", "Mumbai");
   private static final List<String> CATEGORIES =
       List.of("kitchen", "garden", "books", "audio", "toys", "office");
   private static final List<String> COLORS = List.of("Red", "Blue", "Green", "Black", "White");
@@ -41,7 +47,9 @@ final class DemoShop {
     to.post("STORE.CREATE", "images", "MAXMEMORY", "1mb", "ENGINE", "hybrid", "MAXDISK", "64mb");
     users(to);
     products(to);
+    orders(to);
     otherTypes(to);
+    sketches(to);
     tables(to);
     for (int i = 0; i < ORDERS; i++) {
       to.post("EVENT.RETAIN", "order-" + (1000 + i), "MAXCOUNT", 100);
@@ -61,7 +69,17 @@ final class DemoShop {
     for (int i = 0; i < PAGES * 2; i++) {
       page(to);
     }
+    to.post("ACL", "SETUSER", "reports", "on", "nopass", "+@read", "~catalog:*");
+    to.post("HOTKEYS", "START", "METRICS", 1, "CPU", "DURATION", HOT_KEYS_SECONDS);
     to.sync();
+  }
+
+  /** Reads a key as a user who may not, so that there is a denial to look at. */
+  static void trespass(RespConnection to) throws IOException {
+    to.call("AUTH", "reports", "any");
+    to.send("HGETALL", "user:1");
+    to.flush();
+    var unused = to.receive();
   }
 
   private void users(RespConnection to) throws IOException {
@@ -72,6 +90,9 @@ final class DemoShop {
         String cart = "cart:" + i;
         to.post("HSET", cart, "product:" + popular(PRODUCTS), 1, "product:" + popular(PRODUCTS), 2);
         to.post("EXPIRE", cart, random.nextInt(3600, 7 * 86_400));
+      }
+      if (i % 2 == 0) {
+        to.post("HSETEX", "user:" + i, "EX", 86_400, "FIELDS", 1, "coupon", "WELCOME-" + i);
       }
     }
   }
@@ -85,6 +106,36 @@ final class DemoShop {
       to.post("SET", "catalog:stock:" + i, random.nextInt(500));
       to.post("SADD", "catalog:category:" + category(i), i);
       to.post("ZADD", "ranking:bestsellers", 2000 / (i + 5), "product:" + i);
+    }
+  }
+
+  /** JSON documents. */
+  private void orders(RespConnection to) throws IOException {
+    for (int i = 0; i < ORDERS; i++) {
+      List<String> items = new ArrayList<>();
+      for (int left = 2 + popular(3); left > 0; left--) {
+        int product = popular(PRODUCTS);
+        items.add(
+            "{\"product\":%s,\"name\":\"%s\",\"quantity\":%s,\"price\":%s}"
+                .formatted(product, name(product), 1 + popular(3), price(product)));
+      }
+      String json =
+          "{\"user\":%s,\"paid\":%s,\"coupon\":null,\"address\":{\"city\":\"%s\"},\"items\":[%s]}"
+              .formatted(popular(USERS), i % 4 != 3, of(CITIES), String.join(",", items));
+      to.post("JSON.SET", "order:" + (1000 + i), "$", json);
+    }
+  }
+
+  private void sketches(RespConnection to) throws IOException {
+    to.post("TOPK.RESERVE", "stats:top-searches", 5);
+    to.post("CMS.INITBYDIM", "stats:search-counts", 500, 4);
+    to.post("TDIGEST.CREATE", "stats:checkout-seconds");
+    for (int i = 0; i < 500; i++) {
+      String search = of(THINGS);
+      to.post("TOPK.ADD", "stats:top-searches", search);
+      to.post("CMS.INCRBY", "stats:search-counts", search, 1);
+      to.post("TDIGEST.ADD", "stats:checkout-seconds", 20 + 40 * random.nextExponential());
+      to.post("BF.ADD", "stats:newsletter-sent", "user" + i + "@example.com");
     }
   }
 
@@ -110,16 +161,16 @@ final class DemoShop {
       products.append("%s,%s,%s,%s\n".formatted(i, name(i), category(i), price(i)));
     }
     to.post("TABLE.LOAD", "products", "FORMAT", "CSV", products);
-    StringBuilder sales = new StringBuilder("sold_on,product,category,country,quantity,amount\n");
+    StringBuilder sales = new StringBuilder("sold_on,product,category,city,quantity,price\n");
     LocalDate today = LocalDate.now(ZoneOffset.UTC);
     for (int i = 0; i < SALES; i++) {
       int product = popular(PRODUCTS);
       int quantity = 1 + popular(5);
       int daysAgo = Math.min(random.nextInt(90), random.nextInt(180)); // the shop grows
       sales.append(today.minusDays(daysAgo)).append(',').append(product).append(',');
-      sales.append(category(product)).append(',').append(of(COUNTRIES)).append(',');
+      sales.append(category(product)).append(',').append(of(CITIES)).append(',');
       sales.append(quantity).append(',');
-      sales.append(price(product).multiply(BigDecimal.valueOf(quantity))).append('\n');
+      sales.append(price(product)).append('\n');
     }
     to.post("TABLE.LOAD", "sales", "FORMAT", "CSV", sales);
   }
@@ -164,6 +215,7 @@ final class DemoShop {
 
   private void session(RespConnection to, int user) throws IOException {
     String key = "session:" + HexFormat.of().toHexDigits(new SplittableRandom(user).nextLong());
+    to.post("HGETALL", key);
     to.post("HSET", key, "user", user, "last-product", popular(PRODUCTS));
   }
 
@@ -178,8 +230,11 @@ final class DemoShop {
     int product = popular(PRODUCTS);
     String data = "{\"product\":%s,\"amount\":%s}".formatted(product, price(product));
     String step = STEPS.get((int) (number % STEPS.size()));
-    String stream = "order-" + (1000 + number / STEPS.size() % ORDERS);
-    to.post("EVENT.APPEND", stream, data, "TYPE", step);
+    long order = 1000 + number / STEPS.size() % ORDERS;
+    UUID id = UUID.nameUUIDFromBytes(Bytes.utf8(Long.toString(number)));
+    String metadata = "{\"correlationId\":\"checkout-%s\"}".formatted(number / STEPS.size());
+    to.post("EVENT.APPEND", "order-" + order, data, "ID", id, "TYPE", step, "METADATA", metadata);
+    to.post("PUBLISH", "orders:" + step, "{\"order\":%s,\"product\":%s}".formatted(order, product));
   }
 
   /** A number below a bound; low ones are much more likely. */

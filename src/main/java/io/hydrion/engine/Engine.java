@@ -425,6 +425,10 @@ public final class Engine implements AutoCloseable {
     return backend;
   }
 
+  public MetricHistory history() {
+    return history;
+  }
+
   /** Access to keys for threads of the embedding application. */
   public DirectAccess directAccess() {
     DirectAccess access =

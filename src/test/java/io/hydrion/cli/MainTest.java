@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cli.client.RespConnection;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.Nightly;
 import io.hydrion.testing.Program;
+import io.hydrion.util.io.SocketNetwork;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,6 +31,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +46,7 @@ class MainTest {
 
   @TempDir Path directory;
   private Process process;
+  private String heap = "128m";
 
   @AfterEach
   void kill() throws Exception {
@@ -56,7 +62,7 @@ class MainTest {
         List.of(
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
-            "-Xmx128m",
+            "-Xmx" + heap,
             "-Djava.io.tmpdir=" + directory,
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow",
@@ -111,23 +117,57 @@ class MainTest {
 
   @Test
   void demo_hasDataAndTraffic_andLeavesNoFile() throws Exception {
+    checkDemo(false);
+  }
+
+  @Test
+  @Nightly
+  void demoOfACluster_hasThreeShards() throws Exception {
+    checkDemo(true);
+  }
+
+  private void checkDemo(boolean isCluster) throws Exception {
     int port = freePort();
-    launch("demo", "--port", Integer.toString(port));
+    heap = "512m";
+    launch("demo", "--port", Integer.toString(port), "--cluster=" + isCluster);
     await()
         .atMost(Duration.ofSeconds(3 * WAIT_SECONDS_MAX))
         .until(() -> !process.isAlive() || output().contains("Ctrl-C"));
     assertThat(output()).containsPattern("The console is at http://127.0.0.1:[1-9]");
-    for (String type :
-        List.of("string", "hash", "list", "set", "zset", "stream", "array", "table")) {
-      assertThat(ask(port, "SCAN 0 COUNT 10000 TYPE " + type)).as(type).doesNotEndWith("*0\r\n");
+    assertThat(ask(port, "INFO replication")).contains("connected_slaves:1");
+    if (isCluster) {
+      assertThat(ask(port, "CLUSTER INFO")).contains("cluster_size:3", "cluster_known_nodes:6");
+    } else {
+      for (String type : "string hash list set zset stream array table TopK-TYPE".split(" ", -1)) {
+        assertThat(ask(port, "SCAN 0 COUNT 10000 TYPE " + type)).as(type).doesNotEndWith("*0\r\n");
+      }
+    }
+    String query = inConsole("sql.js", "EXAMPLE = '(.*)'");
+    String path = inConsole("json.js", "such as (\\S+)\"");
+    try (RespConnection client =
+        RespConnection.open(new SocketNetwork(), "127.0.0.1", port, null, null, 60_000)) {
+      assertThat(client.call("TABLE.SQL_RO", 1, "sales", query, "FORMAT", "CSV"))
+          .contains("Berlin");
+      assertThat(client.call("JSON.GET", "order:1000", path)).contains("quantity");
     }
     await() // the last command of the traffic
         .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
         .until(() -> !ask(port, "STORE.INFO images").contains("\nhits\r\n:0"));
-    assertThat(ask(port, "INFO stats")).contains("total_error_replies:0");
+    if (!isCluster) { // a cluster refuses some commands while it forms
+      assertThat(ask(port, "INFO everything"))
+          .contains("total_error_replies:1\r", "errorstat_NOPERM:count=1\r");
+    }
     process.destroy();
     assertThat(process.waitFor(WAIT_SECONDS_MAX, TimeUnit.SECONDS)).isTrue();
     assertThat(directory.toFile().list()).containsExactly("out");
+  }
+
+  /** The example that a file of the console gives. */
+  private static String inConsole(String file, String pattern) throws IOException {
+    Path folder = Path.of("src/main/resources/io/hydrion/server/http/routes/console");
+    Matcher example = Pattern.compile(pattern).matcher(Files.readString(folder.resolve(file)));
+    assertThat(example.find()).as(pattern).isTrue();
+    return example.group(1);
   }
 
   @Test

@@ -1,0 +1,174 @@
+package io.hydrion.cli;
+
+import io.hydrion.cli.client.RespConnection;
+import io.hydrion.config.Config;
+import io.hydrion.engine.Server;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.SocketNetwork;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+
+/** The throw-away servers of {@link Demo}, within this process. Clients use the first. */
+final class DemoServers implements AutoCloseable {
+  static final String HOST = "127.0.0.1";
+
+  private static final int SHARDS = 3;
+  private static final int TIMEOUT_MILLIS = 60_000;
+  private static final long PAUSE_MILLIS = 100;
+
+  private final BooleanSupplier isSignalled;
+  private final Path folder = Files.createTempDirectory("hydrion-demo");
+  private final List<Server> servers = new ArrayList<>();
+  private int port;
+
+  DemoServers(BooleanSupplier isSignalled) throws IOException {
+    this.isSignalled = isSignalled;
+  }
+
+  /** Starts a primary and its replica. A port of 0 is a free one. */
+  void startPair(int clientPort, int httpPort) throws IOException {
+    port = start(config().port(clientPort).httpPort(httpPort)).port();
+    Server replica = start(config().set("replicaof", HOST, Integer.toString(port)));
+    await(replica, "master_link_status:up", "INFO", "replication");
+  }
+
+  /** Starts shards with a replica each. Clients get the proxy port, which has all keys. */
+  void startCluster(int clientPort, int httpPort) throws IOException {
+    port = clientPort == 0 ? freePort() : clientPort;
+    Server first =
+        start(node(0).httpPort(httpPort).set("cluster-proxy-port", Integer.toString(port)));
+    for (int i = 1; i < 2 * SHARDS; i++) {
+      start(node(i));
+    }
+    for (int i = 0; i < 2 * SHARDS; i++) {
+      Server node = servers.get(i);
+      if (i > 0) {
+        await(node, "OK", "CLUSTER", "MEET", HOST, first.port(), first.clusterPort());
+      }
+      if (i < SHARDS) {
+        int end = Slots.COUNT * (i + 1) / SHARDS;
+        await(node, "OK", "CLUSTER", "ADDSLOTSRANGE", Slots.COUNT * i / SHARDS, end - 1);
+      } else {
+        String primary = await(servers.get(i - SHARDS), "", "CLUSTER", "MYID");
+        await(node, "OK", "CLUSTER", "REPLICATE", primary);
+      }
+    }
+    for (Server node : servers) {
+      await(node, "cluster_state:ok", "CLUSTER", "INFO");
+    }
+    await(first, "cluster_shard_tolerance:1", "CLUSTER", "INFO");
+  }
+
+  private Config.Builder config() throws IOException {
+    return Config.builder()
+        .bind(HOST)
+        .port(0)
+        .dir(Files.createDirectory(folder.resolve(Integer.toString(servers.size()))))
+        .set("save", "")
+        .set("maxmemory", "128mb")
+        .set("maxmemory-policy", "allkeys-lru")
+        .set("repl-diskless-sync-delay", "0")
+        .set("slowlog-log-slower-than", "2000");
+  }
+
+  /** The primaries come first. A replica is in the zone after that of its primary. */
+  private Config.Builder node(int index) throws IOException {
+    return config()
+        .set("cluster-enabled", "yes")
+        .set("cluster-node-timeout", "5000") // the nodes share the pauses of one process
+        .set("cluster-zone", "zone-" + (1 + (index + index / SHARDS) % SHARDS));
+  }
+
+  private Server start(Config.Builder config) {
+    servers.add(
+        Server.start(
+            config.build(), Clock.system(), Server.randomGenerator(), new FileDisk(), null));
+    return servers.getLast();
+  }
+
+  private static int freePort() throws IOException {
+    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {
+      return socket.getLocalPort();
+    }
+  }
+
+  /** Repeats a command until its reply has a text: a cluster refuses changes while it elects. */
+  private String await(Server server, String wanted, Object... command) throws IOException {
+    String reply = "";
+    try (RespConnection client = open(server.port())) {
+      for (int i = 0; i < TIMEOUT_MILLIS / PAUSE_MILLIS; i++) {
+        try {
+          reply = client.call(command);
+          if (reply.contains(wanted)) {
+            return reply;
+          }
+        } catch (IOException e) {
+          reply = String.valueOf(e.getMessage());
+        }
+        if (!pause()) {
+          throw new IOException("The demo was stopped before it was ready.");
+        }
+      }
+    }
+    throw new IOException(
+        "The demo did not start. %s replies: %s".formatted(List.of(command), reply));
+  }
+
+  /** So that the loading of the data does not dwarf the traffic in the charts. */
+  void clearHistories() {
+    servers.forEach(server -> server.engine().history().clear());
+  }
+
+  /** Waits for a moment; false if the demo ends. */
+  boolean pause() {
+    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PAUSE_MILLIS));
+    return !isSignalled.getAsBoolean() && !servers.getFirst().isStopRequested();
+  }
+
+  int port() {
+    return port;
+  }
+
+  int httpPort() {
+    return servers.getFirst().httpPort();
+  }
+
+  /** A client with a name. */
+  RespConnection connect(String name) throws IOException {
+    RespConnection client = open(port);
+    try {
+      client.call("CLIENT", "SETNAME", name);
+      return client;
+    } catch (IOException e) {
+      client.close();
+      throw e;
+    }
+  }
+
+  private static RespConnection open(int serverPort) throws IOException {
+    return RespConnection.open(new SocketNetwork(), HOST, serverPort, null, null, TIMEOUT_MILLIS);
+  }
+
+  /** Stops the servers, and deletes their files. */
+  @Override
+  public void close() throws IOException {
+    // All at once: a node takes a while to leave, and need not hand anything over.
+    try (ExecutorService closing = Executors.newCachedThreadPool()) {
+      servers.forEach(server -> closing.execute(server::close));
+    } finally {
+      FileDisk.deleteTree(folder);
+    }
+  }
+}
