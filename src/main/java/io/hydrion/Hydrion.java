@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A running server. Several can run in one process; each has its own keys, port and threads, which
- * are released when it is closed.
+ * are released when it is closed. So are its files, unless it has been given a {@code dir}.
  *
  * <pre>{@code
  * try (Hydrion server = Hydrion.start()) {

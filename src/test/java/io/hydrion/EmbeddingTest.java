@@ -10,7 +10,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
+import io.hydrion.config.Directives;
 import io.hydrion.testing.Descriptors;
+import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.io.UncheckedIOException;
@@ -83,6 +85,34 @@ class EmbeddingTest {
     try (var files = Files.list(directory)) {
       assertThat(files).isEmpty();
     }
+  }
+
+  @Test
+  void serversWithoutDir_shareNoFiles_andLeaveNone(@TempDir Path base) throws Exception {
+    Files.writeString(base.resolve("users.acl"), "user alice on nopass\n");
+    Path file =
+        Files.writeString(
+            base.resolve("hydrion.conf"), "aclfile users.acl\nappendonly yes\nsave 3600 1\n");
+    Config config =
+        Config.builder().baseDirectory(base).file(file).port(0).bind("127.0.0.1").build();
+    List<Path> directories = new ArrayList<>();
+    try (Hydrion first = Hydrion.start(config);
+        Hydrion second = Hydrion.start(config)) {
+      for (Hydrion server : List.of(first, second)) {
+        HydrionClient client = server.client();
+        assertThat(KeptServers.run(client, "ACL", "USERS")).contains("alice");
+        assertThat(client.call("INCR", "n")).isEqualTo(1L);
+        client.call("EVENT.APPEND", "s", "x", "NX");
+        client.call("STORE.CREATE", "pages", "MAXMEMORY", "64mb", "ENGINE", "disk");
+        client.call("SAVE");
+        client.call("CONFIG", "REWRITE");
+        directories.add(TestServers.settings(server).get(Directives.DIR));
+        assertThat(directories.getLast().resolve("dump.rdb")).exists();
+      }
+    }
+    assertThat(directories).doesNotHaveDuplicates().noneMatch(Files::exists);
+    assertThat(base.toFile().list()).containsExactlyInAnyOrder("users.acl", "hydrion.conf");
+    assertThat(Files.readAllLines(file)).noneMatch(line -> line.startsWith("dir "));
   }
 
   @Test

@@ -74,6 +74,11 @@ public final class Config {
     return file;
   }
 
+  /** Whether any source sets {@code dir}. */
+  public boolean hasDirectory() {
+    return origins[Directives.DIR.index()] != null;
+  }
+
   /** Warnings, such as directives without effect; a server logs them when it starts. */
   public List<String> warnings() {
     return warnings;
@@ -116,7 +121,10 @@ public final class Config {
       return set("unixsocket", path.toString());
     }
 
-    /** The data directory, to which relative paths refer. */
+    /**
+     * The data directory, to which relative paths refer. Without one, an embedded server keeps its
+     * data in a temporary directory, which is deleted when the server is closed.
+     */
     public Builder dir(Path directory) {
       return set("dir", directory.toAbsolutePath().toString());
     }
@@ -186,7 +194,7 @@ public final class Config {
 
     /**
      * The base of relative paths unless {@code dir} is set; by default the process's working
-     * directory.
+     * directory. An embedded server keeps no data there.
      */
     public Builder baseDirectory(Path directory) {
       baseDirectory = directory;

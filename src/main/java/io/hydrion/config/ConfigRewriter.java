@@ -48,6 +48,9 @@ final class ConfigRewriter implements Kind.RewriteSink {
     ConfigRewriter rewriter = new ConfigRewriter(all);
     rewriter.read(file);
     for (Directive<?> directive : Directive.all()) {
+      if (directive == Directives.DIR && values.isDirectoryTemporary()) {
+        continue;
+      }
       if (directive.kind().overridesIncludes() && rewriter.linesOf.containsKey("include")) {
         rewriter.overrideIncludes(directive, values);
       }

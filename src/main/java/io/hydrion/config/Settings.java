@@ -42,14 +42,29 @@ public final class Settings implements SettingsView {
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
+  private final @Nullable Path temporaryDirectory;
   private volatile Object[] values;
   private volatile Object[] typed;
 
   /** Starts with the values of a configuration. */
   public Settings(Config config) {
+    this(config, null);
+  }
+
+  /**
+   * As above.
+   *
+   * @param temporaryDirectory takes the place of {@code dir}; null: nothing does
+   */
+  public Settings(Config config, @Nullable Path temporaryDirectory) {
     this.config = config;
-    values = config.values.clone();
-    typed = typed(values);
+    this.temporaryDirectory = temporaryDirectory;
+    Object[] first = config.values.clone();
+    if (temporaryDirectory != null) {
+      first[DIR.index()] = temporaryDirectory.toString();
+    }
+    values = first;
+    typed = typed(first);
   }
 
   /** The value of a directive. This is cheap enough for every command. */
@@ -147,6 +162,21 @@ public final class Settings implements SettingsView {
   @Override
   public Path resolve(String path) {
     return get(DIR).resolve(path).normalize();
+  }
+
+  /**
+   * As {@link #resolve}, for a file that the user provides or looks for, such as a certificate or a
+   * socket. That is never in the temporary directory.
+   */
+  public Path resolveExternal(String path) {
+    return isDirectoryTemporary()
+        ? Path.of((String) config.values[DIR.index()]).resolve(path).normalize()
+        : resolve(path);
+  }
+
+  /** Whether {@code dir} is still the temporary directory. */
+  boolean isDirectoryTemporary() {
+    return get(DIR).equals(temporaryDirectory);
   }
 
   /**

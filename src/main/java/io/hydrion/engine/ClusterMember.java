@@ -40,9 +40,7 @@ import io.hydrion.util.OptionalDependency;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
-import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.IntSummaryStatistics;
 import java.util.List;
@@ -66,26 +64,21 @@ final class ClusterMember implements AutoCloseable {
   private static final long LOOP_TIMEOUT_MILLIS = 15_000;
 
   private final RaftQuorum quorum;
-  private final @Nullable Path temporary;
 
-  private ClusterMember(RaftQuorum quorum, @Nullable Path temporary) {
+  private ClusterMember(RaftQuorum quorum) {
     this.quorum = quorum;
-    this.temporary = temporary;
   }
 
   /**
    * Makes a server, which has a port already, a node.
    *
    * @param server its ports
-   * @param keepsFiles whether it is the same node after a restart
    */
-  static ClusterMember join(Engine engine, RespServer server, Disk disk, boolean keepsFiles)
-      throws IOException {
+  static ClusterMember join(Engine engine, RespServer server, Disk disk) throws IOException {
     Settings settings = engine.context.settings();
     requireSecret(engine);
     boolean isAnywhere = settings.isEphemeral(PORT) && settings.get(CLUSTER_PORT) == 0;
-    Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
-    Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
+    Path directory = settings.resolve(DIRECTORY);
     DeferredJars.load();
     try {
       Announcement announcement = new Announcement(settings, () -> Seeds.hosts(settings));
@@ -108,7 +101,7 @@ final class ClusterMember implements AutoCloseable {
           };
       RaftQuorum quorum = new RaftQuorum(isAnywhere ? 0 : Announcement.busPort(settings), starter);
       engine.joinCluster(quorum.id(), quorum, announcement, server.nodeLinks());
-      return new ClusterMember(quorum, temporary);
+      return new ClusterMember(quorum);
     } catch (NoClassDefFoundError e) {
       throw CLUSTER_ENABLED.error(OptionalDependency.CLUSTER.neededBy("cluster-enabled"));
     }
@@ -235,8 +228,5 @@ final class ClusterMember implements AutoCloseable {
   @Override
   public void close() {
     quorum.close();
-    if (temporary != null) {
-      FileDisk.deleteTemporary(temporary);
-    }
   }
 }

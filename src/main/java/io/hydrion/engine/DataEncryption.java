@@ -2,7 +2,6 @@ package io.hydrion.engine;
 
 import static io.hydrion.config.Directives.APPENDDIRNAME;
 import static io.hydrion.config.Directives.APPENDFILENAME;
-import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.DBFILENAME;
 import static io.hydrion.config.Directives.DIR;
@@ -53,7 +52,7 @@ final class DataEncryption {
    * @throws UncheckedIOException when a file does not go with the configured keys
    */
   static Disk open(Settings settings, Disk disk, boolean isProcess) {
-    boolean keepsFiles = isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY);
+    boolean keepsFiles = isProcess || settings.isExplicit(DIR);
     try {
       return new DataEncryption(settings, disk).open(keepsFiles);
     } catch (IOException e) {
@@ -71,7 +70,7 @@ final class DataEncryption {
       return null;
     }
     try {
-      return EncryptionKeys.read(settings.resolve(name));
+      return EncryptionKeys.read(settings.resolveExternal(name));
     } catch (IOException e) {
       throw ENCRYPTION_KEY_FILE.error("Cannot use the key file: " + OsErrors.textWithFile(e));
     }
@@ -85,7 +84,7 @@ final class DataEncryption {
       }
       return disk;
     }
-    Path keyFile = settings.resolve(settings.get(ENCRYPTION_KEY_FILE));
+    Path keyFile = settings.resolveExternal(settings.get(ENCRYPTION_KEY_FILE));
     EncryptedDisk encrypted = new EncryptedDisk(disk, keys);
     for (Path file : files()) {
       if (Files.exists(file) && Files.isSameFile(file, keyFile)) {

@@ -116,7 +116,7 @@ public final class Exposure {
       addPort("cluster bus", Announcement.busPort(settings), bind);
     }
     if (settings.getOrNull(UNIXSOCKET) instanceof String socket) {
-      listeners.add("RESP: Unix socket " + settings.resolve(socket));
+      listeners.add("RESP: Unix socket " + settings.resolveExternal(socket));
       risk(
           (settings.get(UNIXSOCKETPERM) & 2) != 0,
           "unixsocketperm lets every user of this machine connect");
@@ -220,11 +220,11 @@ public final class Exposure {
       checkPrivate(file);
     }
     if (DataEncryption.readKeys(settings) != null) {
-      checkPrivate(settings.resolve(settings.get(ENCRYPTION_KEY_FILE)));
+      checkPrivate(settings.resolveExternal(settings.get(ENCRYPTION_KEY_FILE)));
       risk(settings.get(ENCRYPTION_MIGRATE), "encryption-migrate accepts forged plaintext");
     }
     if (!settings.get(AUDIT_LOGFILE).isEmpty()) {
-      Path log = settings.resolve(settings.get(AUDIT_LOGFILE));
+      Path log = settings.resolveExternal(settings.get(AUDIT_LOGFILE));
       if (Files.isDirectory(log)
           || !Files.isWritable(Files.exists(log) ? log : log.resolveSibling("."))) {
         throw AUDIT_LOGFILE.error("Can't open the audit log: " + log + " is not writable");

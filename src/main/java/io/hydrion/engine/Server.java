@@ -29,11 +29,13 @@ import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.io.ProcessStats;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -42,6 +44,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
@@ -72,6 +75,9 @@ public final class Server implements AutoCloseable {
   private final CountDownLatch stopRequested = new CountDownLatch(1);
   private @Nullable ClusterMember member;
   private volatile @Nullable WarmUp warmUp;
+
+  /** Has the files of an embedded server without {@code dir}. */
+  private volatile @Nullable Path temporaryDirectory;
 
   /** Guards the gateway: it may still be starting when the server closes. */
   private final Object gatewayLock = new Object();
@@ -140,10 +146,16 @@ public final class Server implements AutoCloseable {
       @Nullable MetadataQuorum quorum,
       @Nullable VirtualMemory memory) {
     config.warnings().forEach(LOG::warn);
-    Server server =
-        listen(new Settings(config), modules, clock, random, disk, false, quorum, memory);
+    Path temporary = config.hasDirectory() ? null : newTemporaryDirectory();
+    Server server = null;
     boolean started = false;
     try {
+      Settings settings = new Settings(config, temporary);
+      if (temporary != null && asksForPersistence(settings)) {
+        LOG.warn("Without dir, the files of this server are deleted when it is closed.");
+      }
+      server = listen(settings, modules, clock, random, disk, false, quorum, memory);
+      server.temporaryDirectory = temporary;
       if (!server.load()) {
         throw new IllegalStateException("SHUTDOWN was called while the keys were loaded");
       }
@@ -153,9 +165,27 @@ public final class Server implements AutoCloseable {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } finally {
-      if (!started) {
+      if (!started && server != null) {
         server.close();
+      } else if (!started && temporary != null) {
+        FileDisk.deleteTemporary(temporary);
       }
+    }
+  }
+
+  private static boolean asksForPersistence(Settings settings) {
+    return settings.get(APPENDONLY) || (settings.isExplicit(SAVE) && !settings.get(SAVE).isEmpty());
+  }
+
+  /** On a read-only file system it is a path that does not exist: keys need no files. */
+  private static Path newTemporaryDirectory() {
+    try {
+      Path directory = Files.createTempDirectory("hydrion-data").toRealPath();
+      directory.toFile().deleteOnExit(); // for a server that is never closed, and writes nothing
+      return directory;
+    } catch (IOException e) {
+      LOG.warn("Whatever needs files will fail: {}", OsErrors.textWithFile(e));
+      return Path.of(System.getProperty("java.io.tmpdir"), "hydrion-data" + UUID.randomUUID());
     }
   }
 
@@ -218,7 +248,7 @@ public final class Server implements AutoCloseable {
             new Announcement(settings, List::of),
             server.nodeLinks());
       } else if (settings.get(CLUSTER_ENABLED)) {
-        hydrion.member = ClusterMember.join(engine, server, disk, keepsFiles);
+        hydrion.member = ClusterMember.join(engine, server, disk);
       }
       listens = true;
       return hydrion;
@@ -474,5 +504,8 @@ public final class Server implements AutoCloseable {
       engine.persistence.durability().aofRewriter().awaitLog();
     }
     engine.close();
+    if (temporaryDirectory instanceof Path directory) {
+      FileDisk.deleteTemporary(directory);
+    }
   }
 }

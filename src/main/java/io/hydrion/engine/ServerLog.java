@@ -123,7 +123,7 @@ public final class ServerLog {
           .newAppender("sink", "Console")
           .addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT);
     }
-    Path file = settings.resolve(settings.get(LOGFILE));
+    Path file = settings.resolveExternal(settings.get(LOGFILE));
     if (Files.exists(file, NOFOLLOW_LINKS) && !Files.isRegularFile(file, NOFOLLOW_LINKS)) {
       // Such as /dev/stdout, which must not be renamed.
       return builder.newAppender("sink", "File").addAttribute("fileName", file.toString());

@@ -2,7 +2,6 @@ package io.hydrion.security.acl;
 
 import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
-import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.USER;
 import static java.util.Objects.requireNonNull;
@@ -408,7 +407,7 @@ public final class Users {
   // ---- file
 
   private Path file() {
-    return settings.get(DIR).resolve(settings.get(ACLFILE));
+    return settings.resolveExternal(settings.get(ACLFILE));
   }
 
   /**

@@ -105,7 +105,7 @@ public final class AuditLog implements AutoCloseable {
     }
     Sink file;
     try {
-      file = new AuditFile(settings.resolve(settings.get(AUDIT_LOGFILE)), settings, clock);
+      file = new AuditFile(settings.resolveExternal(settings.get(AUDIT_LOGFILE)), settings, clock);
     } catch (IOException e) {
       throw AUDIT_LOGFILE.error("Can't open the audit log: " + OsErrors.textWithFile(e));
     }

@@ -157,7 +157,7 @@ public final class RespServer implements AutoCloseable {
   public void listen() throws IOException {
     listenTcp(settings.isEphemeral(PORT));
     if (settings.getOrNull(UNIXSOCKET) instanceof String path && !path.isEmpty()) {
-      listenUnix(settings.resolve(path));
+      listenUnix(settings.resolveExternal(path));
     }
     if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind
       settings.update(PORT, Integer.toString(port));

@@ -21,7 +21,7 @@ enum Part {
     @Override
     void use() throws Exception {
       Path files = Files.createTempDirectory(Path.of("../../../target"), "events");
-      try (Hydrion server = Hydrion.start(config().httpPort(0).baseDirectory(files).build())) {
+      try (Hydrion server = Hydrion.start(config().httpPort(0).dir(files).build())) {
         String address = "://127.0.0.1:" + server.httpPort();
         try (var reply = URI.create("http" + address + "/echo/hello").toURL().openStream()) {
           require(reply.readAllBytes(), "hello");
