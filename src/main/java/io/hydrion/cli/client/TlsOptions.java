@@ -1,7 +1,8 @@
 package io.hydrion.cli.client;
 
+import io.hydrion.security.tls.Authority;
 import io.hydrion.security.tls.CertifiedKey;
-import io.hydrion.security.tls.Pem;
+import io.hydrion.security.tls.PeerVerifier;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import io.netty.handler.ssl.JdkSslContext;
@@ -9,9 +10,6 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.X509Certificate;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
@@ -84,42 +82,12 @@ public final class TlsOptions {
     if (certificate == null || key == null) {
       return null;
     }
-    CertifiedKey own =
-        CertifiedKey.read(certificate, key, System.getenv("HYDRION_TLS_KEY_FILE_PASS"));
-    try {
-      KeyStore store = emptyStore();
-      store.setKeyEntry("own", own.key(), new char[0], own.chain().toArray(X509Certificate[]::new));
-      KeyManagerFactory keys =
-          KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-      keys.init(store, new char[0]);
-      return keys;
-    } catch (GeneralSecurityException e) {
-      throw new IOException(e.getMessage(), e);
-    }
+    return CertifiedKey.read(certificate, key, System.getenv("HYDRION_TLS_KEY_FILE_PASS"))
+        .keyManagers();
   }
 
   /** The authorities to trust; null: those of the JDK. */
   public @Nullable TrustManagerFactory trust() throws IOException {
-    if (authority == null) {
-      return null;
-    }
-    try {
-      KeyStore store = emptyStore();
-      for (X509Certificate each : Pem.certificates(authority)) {
-        store.setCertificateEntry("authority" + store.size(), each);
-      }
-      TrustManagerFactory trust =
-          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      trust.init(store);
-      return trust;
-    } catch (GeneralSecurityException e) {
-      throw new IOException(e.getMessage(), e);
-    }
-  }
-
-  private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
-    KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
-    store.load(null, null);
-    return store;
+    return authority == null ? null : PeerVerifier.trusting(Authority.read(authority));
   }
 }

@@ -5,21 +5,26 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
+import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import javax.crypto.Cipher;
 import javax.crypto.EncryptedPrivateKeyInfo;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
-/** A private key with its certificate, which is followed by those of intermediate authorities. */
+/** A private key with its certificate, which is followed by those of authorities, in any order. */
 public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
   private static final byte SEQUENCE = 0x30;
   private static final byte OCTET_STRING = 0x04;
@@ -32,7 +37,7 @@ public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
    */
   public static CertifiedKey read(Path certificateFile, Path keyFile, @Nullable String password)
       throws IOException {
-    List<X509Certificate> chain = Pem.certificates(certificateFile);
+    List<X509Certificate> chain = Pem.certificates(certificateFile).stream().distinct().toList();
     X509Certificate own = chain.getFirst();
     try {
       own.checkValidity();
@@ -57,9 +62,47 @@ public record CertifiedKey(PrivateKey key, List<X509Certificate> chain) {
         throw new GeneralSecurityException("it is not the key of " + certificateFile);
       }
       return new CertifiedKey(key, chain);
+    } catch (InvalidKeySpecException e) {
+      throw new IOException(
+          "%s: it is damaged, or is not the key of %s, whose type is %s"
+              .formatted(keyFile, certificateFile, publicKey.getAlgorithm()),
+          e);
     } catch (GeneralSecurityException e) {
       throw new IOException(keyFile + ": " + e.getMessage(), e);
     }
+  }
+
+  /** Presents this key, with its chain as it is. */
+  public KeyManagerFactory keyManagers() throws SSLException {
+    try {
+      KeyStore store = KeyStore.getInstance("JKS"); // PKCS #12 takes only a chain that is in order
+      store.load(null, null);
+      store.setKeyEntry("own", key, new char[0], chain.toArray(X509Certificate[]::new));
+      KeyManagerFactory keys =
+          KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+      keys.init(store, new char[0]);
+      return keys;
+    } catch (GeneralSecurityException | IOException e) {
+      throw new SSLException(e.getMessage(), e);
+    }
+  }
+
+  /** As in OpenSSL, a certificate that is alone in its file is sent with its known issuers. */
+  CertifiedKey completedFrom(List<Authority> authorities) {
+    if (chain.size() > 1) {
+      return this;
+    }
+    List<X509Certificate> whole = new ArrayList<>(chain);
+    for (int i = 0; i < whole.size(); i++) {
+      for (Authority each : authorities) {
+        if (!each.isSelfSigned()
+            && !whole.contains(each.certificate())
+            && Authority.hasIssued(each.certificate(), whole.get(i))) {
+          whole.add(each.certificate());
+        }
+      }
+    }
+    return new CertifiedKey(key, List.copyOf(whole));
   }
 
   private static PKCS8EncodedKeySpec pkcs8(Pem block, PublicKey of, @Nullable String password)

@@ -14,14 +14,17 @@ import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** A block of a PEM file (RFC 7468): its label, and the text between its two boundaries. */
-public record Pem(String label, String text) {
+record Pem(String label, String text) {
   private static final int FILE_BYTES_MAX = 4 << 20;
   private static final Pattern BLOCK =
       Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \\1-----", Pattern.DOTALL);
+  private static final Set<String> CERTIFICATES =
+      Set.of("CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE");
 
   static List<Pem> read(Path file) throws IOException {
     byte[] bytes;
@@ -41,23 +44,37 @@ public record Pem(String label, String text) {
   }
 
   /** The certificates of a file, in its order; at least one. */
-  public static List<X509Certificate> certificates(Path file) throws IOException {
+  static List<X509Certificate> certificates(Path file) throws IOException {
     List<X509Certificate> certificates = new ArrayList<>();
     try {
-      CertificateFactory factory = CertificateFactory.getInstance("X.509");
-      for (Pem block : read(file)) {
-        if (block.label.equals("CERTIFICATE")) {
-          InputStream der = new ByteArrayInputStream(block.der());
-          certificates.add((X509Certificate) factory.generateCertificate(der));
-        }
+      for (Pem block : certificateBlocks(file)) {
+        certificates.add(block.certificate());
       }
     } catch (GeneralSecurityException e) {
-      throw new IOException(file + ": " + e.getMessage(), e);
-    }
-    if (certificates.isEmpty()) {
-      throw new IOException(file + ": no certificate in PEM format");
+      throw invalidCertificate(file, certificates.size(), e);
     }
     return certificates;
+  }
+
+  static List<Pem> certificateBlocks(Path file) throws IOException {
+    List<Pem> blocks =
+        read(file).stream().filter(each -> CERTIFICATES.contains(each.label)).toList();
+    if (blocks.isEmpty()) {
+      throw new IOException(file + ": no certificate in PEM format");
+    }
+    return blocks;
+  }
+
+  static IOException invalidCertificate(Path file, int index, GeneralSecurityException cause) {
+    return new IOException(
+        "%s: certificate %s is invalid: %s".formatted(file, index + 1, cause.getMessage()), cause);
+  }
+
+  /** The certificate with which this block begins. */
+  X509Certificate certificate() throws GeneralSecurityException {
+    return (X509Certificate)
+        CertificateFactory.getInstance("X.509")
+            .generateCertificate(new ByteArrayInputStream(der()));
   }
 
   byte[] der() throws GeneralSecurityException {

@@ -23,12 +23,14 @@ import static io.hydrion.config.Directives.TLS_SESSION_CACHING;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
+import io.hydrion.util.io.OsErrors;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
 import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.OpenSsl;
+import io.netty.handler.ssl.OpenSslCachingX509KeyManagerFactory;
 import io.netty.handler.ssl.OpenSslSessionContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -40,19 +42,23 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateParsingException;
-import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManagerFactory;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 
 /** The keys, authorities and options of one configuration, ready for use. Immutable. */
 final class TlsContexts {
+  private static final Logger LOG = LogManager.getLogger(TlsContexts.class);
   private static final String TLS_1_2 = "TLSv1.2";
   private static final String TLS_1_3 = "TLSv1.3";
 
@@ -60,7 +66,8 @@ final class TlsContexts {
   private static final String HASHED_NAME = "[0-9a-f]{8}\\.[0-9]+";
 
   private final CertifiedKey own;
-  private final List<X509Certificate> authorities;
+  private final List<Authority> authorities;
+  private final TrustManagerFactory trust;
   private final List<String> protocols;
   private final List<String> suites = new ArrayList<>();
   private final boolean prefersOwnOrder;
@@ -80,12 +87,14 @@ final class TlsContexts {
    * @throws ConfigException when a file or a directive cannot be used
    */
   TlsContexts(Settings settings) {
-    own = key(settings, TLS_CERT_FILE, TLS_KEY_FILE, TLS_KEY_FILE_PASS);
+    CertifiedKey asServer = key(settings, TLS_CERT_FILE, TLS_KEY_FILE, TLS_KEY_FILE_PASS);
     CertifiedKey asClient =
         settings.get(TLS_CLIENT_CERT_FILE).isEmpty() && settings.get(TLS_CLIENT_KEY_FILE).isEmpty()
-            ? own
+            ? asServer
             : key(settings, TLS_CLIENT_CERT_FILE, TLS_CLIENT_KEY_FILE, TLS_CLIENT_KEY_FILE_PASS);
     authorities = authorities(settings);
+    trust = PeerVerifier.trusting(authorities);
+    own = asServer.completedFrom(authorities);
     protocols = protocols(settings.get(TLS_PROTOCOLS));
     handshakeMillisMax = settings.get(TLS_HANDSHAKE_TIMEOUT) * 1000L;
     prefersOwnOrder = settings.get(TLS_PREFER_SERVER_CIPHERS);
@@ -98,26 +107,32 @@ final class TlsContexts {
         protocols.contains(TLS_1_3)
             && !settings.get(TLS_CIPHERSUITES).isEmpty()
             && (prefersOwnOrder || newer.size() < CipherSuites.TLS_1_3.size());
-    provider =
-        !choosesSuites && isNative(own) && isNative(asClient) && OpenSsl.isAvailable()
-            ? SslProvider.OPENSSL
-            : SslProvider.JDK;
     ClientAuth clientAuth =
         switch (settings.get(TLS_AUTH_CLIENTS)) {
           case "no" -> ClientAuth.NONE;
           case "optional" -> ClientAuth.OPTIONAL;
           default -> ClientAuth.REQUIRE;
         };
+    // Nor does it take a peer's key of Ed25519 or P-521, and Netty has no way to change that.
+    boolean verifies = clientAuth != ClientAuth.NONE;
+    provider =
+        !choosesSuites && !verifies && isNative(own) && OpenSsl.isAvailable()
+            ? SslProvider.OPENSSL
+            : SslProvider.JDK;
     try {
-      clients = withSessions(server(clientAuth), settings);
-      https = withSessions(server(clientAuth).applicationProtocolConfig(alpn()), settings);
-      nodes = withSessions(server(ClientAuth.REQUIRE), settings);
-      outgoing = client(asClient).build();
-      JdkSslContext blocking =
-          (JdkSslContext) client(asClient).sslProvider(SslProvider.JDK).build();
-      sockets = blocking.context().getSocketFactory();
+      clients = withSessions(server(provider, clientAuth), settings);
+      https =
+          withSessions(server(provider, clientAuth).applicationProtocolConfig(alpn()), settings);
+      nodes = withSessions(server(SslProvider.JDK, ClientAuth.REQUIRE), settings);
+      outgoing = client(asClient.completedFrom(authorities)).build();
+      sockets = ((JdkSslContext) outgoing).context().getSocketFactory();
     } catch (SSLException | IllegalArgumentException e) {
-      throw TLS_CERT_FILE.error("Failed to configure TLS: " + e.getMessage());
+      throw TLS_CERT_FILE.error(
+          "Failed to configure TLS with %s: %s%s"
+              .formatted(
+                  file(settings, TLS_CERT_FILE),
+                  e.getMessage(),
+                  e.getCause() instanceof Throwable cause ? ": " + cause.getMessage() : ""));
     }
   }
 
@@ -145,14 +160,14 @@ final class TlsContexts {
     if (path.isEmpty()) {
       throw directive.error("No " + directive + " configured!");
     }
-    return settings.resolve(path);
+    return settings.resolveExternal(path);
   }
 
-  private static List<X509Certificate> authorities(Settings settings) {
-    List<X509Certificate> all = new ArrayList<>();
+  private static List<Authority> authorities(Settings settings) {
+    List<Authority> all = new ArrayList<>();
     try {
       if (!settings.get(TLS_CA_CERT_FILE).isEmpty()) {
-        all.addAll(Pem.certificates(file(settings, TLS_CA_CERT_FILE)));
+        all.addAll(Authority.read(file(settings, TLS_CA_CERT_FILE)));
       }
       if (!settings.get(TLS_CA_CERT_DIR).isEmpty()) {
         try (DirectoryStream<Path> files =
@@ -160,12 +175,13 @@ final class TlsContexts {
                 file(settings, TLS_CA_CERT_DIR),
                 file -> String.valueOf(file.getFileName()).matches(HASHED_NAME))) {
           for (Path file : files) {
-            all.addAll(Pem.certificates(file));
+            all.addAll(Authority.read(file));
           }
         }
       }
     } catch (IOException e) {
-      throw TLS_CA_CERT_FILE.error("Failed to load the CA certificates: " + e.getMessage());
+      throw TLS_CA_CERT_FILE.error(
+          "Failed to load the CA certificates: " + OsErrors.textWithFile(e));
     }
     boolean verifies =
         !settings.get(TLS_AUTH_CLIENTS).equals("no")
@@ -175,6 +191,8 @@ final class TlsContexts {
       throw TLS_CA_CERT_FILE.error(
           "tls-auth-clients, tls-replication and tls-cluster need tls-ca-cert-file, or a"
               + " tls-ca-cert-dir that openssl rehash has prepared");
+    } else if (verifies && !PeerVerifier.hasAnchor(all)) {
+      LOG.warn("tls-ca-cert-file and tls-ca-cert-dir have no root, so no certificate is accepted.");
     }
     return all;
   }
@@ -194,24 +212,24 @@ final class TlsContexts {
     return List.copyOf(protocols);
   }
 
-  private SslContextBuilder server(ClientAuth clientAuth) throws SSLException {
-    SslContextBuilder builder =
-        common(SslContextBuilder.forServer(own.key(), own.chain())).clientAuth(clientAuth);
-    return provider == SslProvider.JDK || authorities.isEmpty()
-        ? builder
-        : builder.trustManager(new ClientCertificateVerifier(authorities));
+  private SslContextBuilder server(SslProvider library, ClientAuth clientAuth) throws SSLException {
+    KeyManagerFactory keys =
+        library == SslProvider.JDK
+            ? own.keyManagers()
+            : new OpenSslCachingX509KeyManagerFactory(own.keyManagers());
+    return common(SslContextBuilder.forServer(keys)).sslProvider(library).clientAuth(clientAuth);
   }
 
   /** As in Redis, a certificate of the authority is enough; its names are not checked. */
-  private SslContextBuilder client(CertifiedKey key) {
+  private SslContextBuilder client(CertifiedKey key) throws SSLException {
     return common(SslContextBuilder.forClient())
-        .keyManager(key.key(), key.chain())
+        .sslProvider(SslProvider.JDK)
+        .keyManager(key.keyManagers())
         .endpointIdentificationAlgorithm(null);
   }
 
   private SslContextBuilder common(SslContextBuilder builder) {
-    builder.sslProvider(provider).protocols(protocols).ciphers(suites);
-    return authorities.isEmpty() ? builder : builder.trustManager(authorities);
+    return builder.protocols(protocols).ciphers(suites).trustManager(trust);
   }
 
   private static SslContext withSessions(SslContextBuilder builder, Settings settings)
@@ -278,7 +296,6 @@ final class TlsContexts {
     }
   }
 
-  /** Without them, the JDK would trust every public authority. */
   private void requireAuthorities() throws SSLException {
     if (authorities.isEmpty()) {
       throw new SSLException("no CA certificates are configured");

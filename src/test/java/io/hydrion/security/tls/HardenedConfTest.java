@@ -134,7 +134,7 @@ class HardenedConfTest {
     } finally {
       Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
     }
-    assertThat(log).content().contains("its certificate is refused: PKIX");
+    assertThat(log).content().contains("its certificate is refused: no valid chain leads from");
     assertThat(Files.readAllLines(directory.resolve("audit.log")))
         .anyMatch(line -> line.contains("\"tls-certificate\""))
         .filteredOn(line -> line.matches(".*\"login\".*\"failure\".*\"certificate\".*"))

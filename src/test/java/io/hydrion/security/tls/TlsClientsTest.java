@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
@@ -39,7 +40,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** RESP over the TLS port. A choice among the suites of TLS 1.3 selects the JDK's TLS. */
+/** RESP over the TLS port. BoringSSL serves it only with {@code tls-auth-clients no}. */
 @Integration
 class TlsClientsTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -56,6 +57,9 @@ class TlsClientsTest {
     ours = new TestAuthority(files.resolve("ours"));
     theirs = new TestAuthority(files.resolve("theirs"));
     ours.issue("bob");
+    String whole = Files.readString(Path.of(ours.file("ca.crt")));
+    Files.writeString(
+        Path.of(ours.file("damaged.crt")), whole + whole.replaceFirst("-\n.*\n", "-\n"));
     ours.issue("expired", "-newkey ed25519 -nodes", -1);
     ours.issue("edwards", "-newkey ed25519 -nodes", 2);
     ours.issue("rsa", "-newkey rsa:2048 -nodes", 2);
@@ -102,10 +106,9 @@ class TlsClientsTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"", BY_THE_JDK})
-  void authClients_decidesWhoNeedsACertificate(String suites) throws Exception {
-    start("tls-ciphersuites", suites);
+  @Test
+  void authClients_decidesWhoNeedsACertificate() throws Exception {
+    start();
     SSLContext anonymous = ours.client(ours, null);
     SSLContext stranger = ours.client(theirs, "alice"); // its issuer has the name of ours
     assertThat(List.of(isServed(anonymous), isServed(stranger))).containsExactly(false, false);
@@ -139,9 +142,9 @@ class TlsClientsTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"'', TLSv1.2", "'', TLSv1.3", BY_THE_JDK + ", TLSv1.3"})
-  void certificate_logsInItsUser(String suites, String protocol) throws Exception {
-    start("tls-ciphersuites", suites, "tls-protocols", protocol);
+  @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
+  void certificate_logsInItsUser(String protocol) throws Exception {
+    start("tls-protocols", protocol);
     SSLContext alice = ours.client(ours, "alice");
     admin.aclSetUser("alice", "on", "+@all");
     admin.aclSetUser("spiffe://test/alice", "on", "+@all");
@@ -183,6 +186,8 @@ class TlsClientsTest {
         "tls-key-file", ours.file(key + ".key"),
         "tls-key-file-pass", "word");
     assertThat(handshake().getPeerPrincipal().getName()).contains("CN=" + name);
+    admin.configSet("tls-auth-clients", "no");
+    assertThat(handshake().getPeerPrincipal().getName()).contains("CN=" + name);
   }
 
   @ParameterizedTest
@@ -192,10 +197,13 @@ class TlsClientsTest {
     "tls-cert-file, server.key, no certificate",
     "tls-cert-file, expired.crt, valid only from",
     "tls-key-file, bob.key, is not the key of",
+    "tls-key-file, rsa.key, 'rsa.key: it is damaged, or is not the key of'",
     "tls-key-file, encrypted.key, there is no password",
     "tls-key-file, legacy.key, legacy format",
     "tls-client-cert-file, bob.crt, No tls-client-key-file configured",
     "tls-ca-cert-file, '', need tls-ca-cert-file",
+    "tls-ca-cert-file, damaged.crt, 'damaged.crt: certificate 2 is invalid'",
+    "tls-ca-cert-dir, missing, 'missing: No such file'",
     "tls-protocols, TLSv1.1 TLSv1.2, not TLSv1.1",
     "tls-ciphers, AES128-SHA256, selects none",
     "tls-ciphers, DEFAULT:@SECLEVEL=4, not supported",
@@ -203,7 +211,7 @@ class TlsClientsTest {
   })
   void whatCannotBeHonoured_stopsTheStart_andIsRefused(String name, String value, String why)
       throws Exception {
-    String bad = name.endsWith("-file") && !value.isEmpty() ? ours.file(value) : value;
+    String bad = name.matches(".*-(file|dir)") && !value.isEmpty() ? ours.file(value) : value;
     assertThatThrownBy(() -> start(name, bad))
         .isInstanceOf(ConfigException.class)
         .hasMessageContaining(why);
@@ -224,11 +232,12 @@ class TlsClientsTest {
     assertThat(isServed(ours.client(theirs, "alice"))).isTrue();
   }
 
-  @Test
-  void protocolsAndSuites_areThoseConfigured() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"yes", "no"})
+  void protocolsAndSuites_areThoseConfigured(String auth) throws Exception {
     String small = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
     String large = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
-    start("tls-protocols", "TLSv1.2", "tls-ciphers", "AES256:AES128");
+    start("tls-protocols", "TLSv1.2", "tls-ciphers", "AES256:AES128", "tls-auth-clients", auth);
     assertThat(handshake().getProtocol()).isEqualTo("TLSv1.2");
     assertThat(handshake(small, large).getCipherSuite()).isEqualTo(small);
     admin.configSet("tls-prefer-server-ciphers", "yes");
@@ -273,9 +282,8 @@ class TlsClientsTest {
 
   @Test
   void unfinishedHandshake_hasADeadline() throws Exception {
-    Tls tls =
-        new Tls(
-            new Settings(ours.config(1, "tls-handshake-timeout", "30").build()), Clock.system());
+    Config config = ours.config(1, "tls-handshake-timeout", "30", "tls-auth-clients", "no").build();
+    Tls tls = new Tls(new Settings(config), Clock.system());
     tls.start();
     EmbeddedChannel channel = new EmbeddedChannel();
     channel.freezeTime();
@@ -292,10 +300,9 @@ class TlsClientsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", BY_THE_JDK})
-  void largeValuesAndPipelines_arriveWhole(String suites, @TempDir Path directory)
-      throws Exception {
-    start("tls-ciphersuites", suites, "appendonly", "yes", "dir", "" + directory);
+  @ValueSource(strings = {"yes", "no"})
+  void largeValuesAndPipelines_arriveWhole(String auth, @TempDir Path directory) throws Exception {
+    start("tls-auth-clients", auth, "appendonly", "yes", "dir", "" + directory);
     byte[] key = {'k'};
     byte[] value = new byte[5_000_000];
     new Random(1).nextBytes(value);
