@@ -46,6 +46,12 @@ public final class PrimaryLink implements Runnable {
   private static final long RETRY_MILLIS_MAX = 1000;
   private static final long POLL_MILLIS = 10;
 
+  /**
+   * The longest delay before a full sync that repairs a divergence. The first has none; then it
+   * doubles from a second on, until a repair has lasted this long.
+   */
+  private static final long RESYNC_MILLIS_MAX = 60_000;
+
   /** How often the offset is acknowledged, even if the primary sends nothing. */
   private static final int ACK_MILLIS = 1000;
 
@@ -75,6 +81,14 @@ public final class PrimaryLink implements Runnable {
    */
   public record Failure(String reason, long sinceMillis) {}
 
+  /**
+   * A change of the primary that could not be applied.
+   *
+   * @param sinceMillis when that was, or when it was repaired, on the monotonic clock
+   * @param isRepaired whether a full sync has followed
+   */
+  public record Divergence(String reason, long sinceMillis, boolean isRepaired) {}
+
   private final Replication replication;
   private final Settings settings;
   private final Clock clock;
@@ -84,6 +98,7 @@ public final class PrimaryLink implements Runnable {
   private final Thread thread = new Thread(this, "hydrion-replica");
   private volatile State state = State.CONNECT;
   private volatile @Nullable Failure failure;
+  private volatile @Nullable Divergence divergence;
   private volatile boolean isClosed;
   private volatile Network.@Nullable Link link;
   private volatile long lastContactMillis = -1;
@@ -96,6 +111,7 @@ public final class PrimaryLink implements Runnable {
   private long notedOffset;
   private @Nullable Fallback fallback;
   private long retryMillis = RETRY_MILLIS_MIN;
+  private long resyncMillis;
   private volatile @Nullable ReplicationApplier applying;
 
   /** The latest offset known to be safely stored. */
@@ -151,6 +167,11 @@ public final class PrimaryLink implements Runnable {
   /** Null while the link is up, and during its first attempt. */
   public @Nullable Failure failure() {
     return failure;
+  }
+
+  /** The latest one; null when there has been none. */
+  public @Nullable Divergence divergence() {
+    return divergence;
   }
 
   /** When the primary last sent something, in ms since the epoch; -1: not on this connection. */
@@ -228,9 +249,12 @@ public final class PrimaryLink implements Runnable {
       if (state == State.CONNECTED) {
         downMillis = clock.millis();
       }
+      long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(nextDelayMillis());
       enter(State.CONNECT);
       lastContactMillis = -1;
-      pause();
+      for (long left; !isClosed && (left = until - clock.nanos()) > 0; ) {
+        clock.park(left);
+      }
     }
   }
 
@@ -239,12 +263,28 @@ public final class PrimaryLink implements Runnable {
     failure = new Failure(Objects.requireNonNullElse(e.getMessage(), e.toString()), since);
   }
 
-  private void pause() {
-    long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(retryMillis);
-    retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
-    for (long left; !isClosed && (left = until - clock.nanos()) > 0; ) {
-      clock.park(left);
+  private void recordDivergence(String reason) {
+    long now = clock.monotonicMillis();
+    if (divergence instanceof Divergence last
+        && last.isRepaired
+        && now - last.sinceMillis >= RESYNC_MILLIS_MAX) {
+      resyncMillis = 0;
     }
+    divergence = new Divergence(reason, now, false);
+  }
+
+  /** How long to wait after the attempt that has just ended. */
+  private long nextDelayMillis() {
+    long delay = retryMillis;
+    retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
+    if (divergence instanceof Divergence last
+        && !last.isRepaired
+        && (state == State.SYNC || state == State.CONNECTED)) {
+      delay = Math.max(delay, resyncMillis);
+      resyncMillis = Math.clamp(2 * resyncMillis, RETRY_MILLIS_MAX, RESYNC_MILLIS_MAX);
+      LOG.warn("This replica lacks a change, and asks for a full sync in {} ms.", delay);
+    }
+    return delay;
   }
 
   private void enter(State next) {
@@ -284,8 +324,9 @@ public final class PrimaryLink implements Runnable {
       } finally {
         replication.sessions().remove(primary);
         applier.close();
-        if (applier.hasDiverged()) {
+        if (applier.divergence() instanceof String reason) {
           replication.requireFullSync();
+          recordDivergence(reason);
         }
       }
     } finally {
@@ -364,6 +405,9 @@ public final class PrimaryLink implements Runnable {
         }
         fallback = null;
         retryMillis = RETRY_MILLIS_MIN;
+        if (divergence instanceof Divergence last && !last.isRepaired) {
+          divergence = new Divergence(last.reason, clock.monotonicMillis(), true);
+        }
       } catch (IOException e) {
         if (e.getCause() instanceof NoMemoryException) {
           Path file = replication.dropKeysForCopy(applier, () -> isClosed);

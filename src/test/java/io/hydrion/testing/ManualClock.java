@@ -2,9 +2,12 @@ package io.hydrion.testing;
 
 import io.hydrion.util.time.Clock;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 /** A clock that stands still until it is moved. */
 public final class ManualClock implements Clock {
+  private static final long PARK_NANOS_MAX = 10_000_000;
+
   private final AtomicLong micros = new AtomicLong(1_700_000_000_000_000L);
 
   public void advanceMillis(long millis) {
@@ -24,5 +27,11 @@ public final class ManualClock implements Clock {
   @Override
   public long nanos() {
     return micros.get() * 1000;
+  }
+
+  /** Returns early, since the clock may be moved meanwhile. */
+  @Override
+  public void park(long nanos) {
+    LockSupport.parkNanos(Math.min(nanos, PARK_NANOS_MAX));
   }
 }

@@ -37,6 +37,9 @@ final class HealthReport {
   /** A replica acknowledges once a second. */
   private static final long SILENT_MILLIS = 10_000;
 
+  /** How long a full sync after a divergence is reported. */
+  private static final long RESYNCED_MILLIS = 3_600_000;
+
   private final List<HealthWarning> found = new ArrayList<>();
   private final InfoSources sources;
   private final ServerContext context;
@@ -109,6 +112,9 @@ final class HealthReport {
               "Wait if a full sync is under way. Otherwise check that the primary runs, and"
                   + " accepts this replica's login."));
     }
+    if (link != null && link.divergence() instanceof PrimaryLink.Divergence divergence) {
+      diverged(divergence);
+    }
     if (link == null
         && settings.get(MIN_REPLICAS_MAX_LAG) > 0
         && sources.replication().replicas().good() < settings.get(MIN_REPLICAS_TO_WRITE)) {
@@ -128,6 +134,17 @@ final class HealthReport {
                     .formatted(replica.address(), replica.port(), silent / 1000),
                 "Check its load, its disk and the network."));
       }
+    }
+  }
+
+  private void diverged(PrimaryLink.Divergence divergence) {
+    String problem =
+        "This replica could not apply a change of its primary (" + divergence.reason() + "), and ";
+    String remedy = "If that recurs, stop using the command, or give the replica what it lacks.";
+    if (!divergence.isRepaired()) {
+      found.add(critical("replica-diverged", problem + "needs a full sync.", remedy));
+    } else if (context.clock().monotonicMillis() - divergence.sinceMillis() < RESYNCED_MILLIS) {
+      found.add(warning("replica-resynced", problem + "has had a full sync.", remedy));
     }
   }
 

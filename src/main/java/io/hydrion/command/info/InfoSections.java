@@ -517,7 +517,7 @@ public final class InfoSections {
     out.put(Metric.TRACKING_TOTAL_PREFIXES, context.tracking().prefixes());
     out.put(Metric.TRACKING_EVICTED_KEYS, context.tracking().evictedKeys());
     out.put(Metric.TRACKING_OVERFLOWS, context.tracking().overflows());
-    out.put(Metric.UNEXPECTED_ERROR_REPLIES, 0);
+    out.put(Metric.UNEXPECTED_ERROR_REPLIES, context.telemetry().errors().unexpected());
     out.put(Metric.TOTAL_ERROR_REPLIES, context.telemetry().errors().total());
     out.put(Metric.DUMP_PAYLOAD_SANITIZATIONS, 0);
     out.put(Metric.TOTAL_READS_PROCESSED, totals.reads());

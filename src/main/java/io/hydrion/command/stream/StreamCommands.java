@@ -257,6 +257,11 @@ public final class StreamCommands {
       throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.values().stream(entry);
+    if (!request.isReplaying() // Redis 7.0 accepts it
+        && StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
+      throw new CommandError(
+          "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+    }
     if (setIdError(stream, id, added) instanceof String error) {
       throw new CommandError(error);
     }
@@ -273,9 +278,6 @@ public final class StreamCommands {
 
   /** Why a stream cannot have this last ID and number of entries ever added; null when it can. */
   private static @Nullable String setIdError(StreamValue stream, StreamId id, long added) {
-    if (StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
-      return "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
-    }
     if (stream.size() == 0) {
       return null;
     }

@@ -25,6 +25,7 @@ public final class ErrorStats {
 
   private final Map<String, AtomicLong> byCode = new ConcurrentHashMap<>();
   private final LongAdder total = new LongAdder();
+  private final LongAdder unexpected = new LongAdder();
   private volatile boolean disabled;
 
   public void count(String error) {
@@ -39,6 +40,16 @@ public final class ErrorStats {
     } else {
       counter.incrementAndGet();
     }
+  }
+
+  /** Counts the error of a command from the primary. */
+  public void countUnexpected(String error) {
+    unexpected.increment();
+    count(error);
+  }
+
+  public long unexpected() {
+    return unexpected.sum();
   }
 
   /** The first word of the reply; as in Redis, ERR if that is too long or the only one. */
@@ -91,6 +102,7 @@ public final class ErrorStats {
   public synchronized void reset() {
     byCode.clear();
     total.reset();
+    unexpected.reset();
     disabled = false;
   }
 }

@@ -172,7 +172,7 @@ public enum Metric implements MetricFamily {
   USED_CPU_USER_CHILDREN(COUNTER, "cpu_user_children_seconds_total", Metric.UNUSED),
   USED_CPU_SYS_MAIN_THREAD(COUNTER, "cpu_sys_main_thread_seconds_total", "Of the I/O threads"),
   USED_CPU_USER_MAIN_THREAD(COUNTER, "cpu_user_main_thread_seconds_total", "Of the I/O threads"),
-  UNEXPECTED_ERROR_REPLIES(COUNTER, Metric.UNUSED),
+  UNEXPECTED_ERROR_REPLIES(COUNTER, "Commands of the primary that have failed here"),
   TOTAL_ERROR_REPLIES(COUNTER, "Error replies"),
   DUMP_PAYLOAD_SANITIZATIONS(COUNTER, Metric.UNUSED),
   TOTAL_READS_PROCESSED(COUNTER, "Reads from sockets"),

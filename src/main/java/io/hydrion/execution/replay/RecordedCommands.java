@@ -34,6 +34,11 @@ public final class RecordedCommands {
 
     /** Called for a command that does not exist here or does not take such arguments. */
     void refuse(String why) throws IOException;
+
+    /** As {@link #refuse}, for the former. */
+    default void refuseUnknown(String why) throws IOException {
+      refuse(why);
+    }
   }
 
   public RecordedCommands(ServerContext context, Worker worker, Session session) {
@@ -91,7 +96,7 @@ public final class RecordedCommands {
     CommandSpec row = context.commands().findOriginal(a, name, nameLength);
     if (row == null) {
       String cut = Bytes.string(a, name, Math.min(nameLength, QUOTED_MAX));
-      target.refuse("Unknown command '" + cut + "'");
+      target.refuseUnknown("Unknown command '" + cut + "'");
       return;
     }
     Request request = worker.request();

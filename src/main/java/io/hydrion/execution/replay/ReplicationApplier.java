@@ -1,6 +1,7 @@
 package io.hydrion.execution.replay;
 
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.RDB_SKIP_UNKNOWN_TYPES;
 
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -26,13 +27,15 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the changes of this server's primary: its commands pass all checks, and they run as they
- * did there, whatever the time is. Belongs to one thread.
+ * did there, whatever the time is. The first that fails ends the stream, before it is acknowledged.
+ * Belongs to one thread.
  */
 public final class ReplicationApplier implements RecordedCommands.Target {
   /*
@@ -44,6 +47,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private static final Logger LOG = LogManager.getLogger(ReplicationApplier.class);
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
+  private static final int REASON_MAX = 300;
 
   /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
   private static final int BEHIND_BYTES = 32 * 1024;
@@ -67,7 +71,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private boolean isBatching;
   private int batchedBytes;
   private volatile boolean hasFailed;
-  private volatile boolean hasDiverged;
+  private final AtomicReference<@Nullable String> divergence = new AtomicReference<>();
   private volatile boolean isStopped;
   private byte[] buffer = Bytes.EMPTY;
   private int start;
@@ -112,18 +116,29 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   private void failed(Request request, String text) {
-    hasFailed = true;
+    String name = request.command().fullName();
+    // REPLCONF changes no key, and the clients of a writable replica may cause any error.
     if (Errors.isOutOfMemory(text)
         || text.equals(Errors.DB_INDEX)
-        || text.startsWith(TierException.PREFIX)) {
-      hasDiverged = true;
+        || text.startsWith(TierException.PREFIX)
+        || !(name.equals("replconf") || context.flags().isWritableReplica())) {
+      diverge("'" + name + "' has failed: " + text);
     }
+    report(name, text);
+  }
+
+  private void report(String command, String error) {
+    hasFailed = true;
     LOG.error(
         "== CRITICAL == This replica is sending an error to its master: '{}' after processing the"
             + " command '{}'",
-        Printable.withoutQuotes(text),
-        request.command().fullName());
-    context.telemetry().errors().count(text);
+        Printable.withoutQuotes(error),
+        command);
+    context.telemetry().errors().countUnexpected(error);
+  }
+
+  private void diverge(String reason) {
+    divergence.compareAndSet(null, Printable.line(Printable.abbreviate(reason, REASON_MAX)));
   }
 
   /** Forgets what has been received but not applied: the primary will send it again. */
@@ -201,7 +216,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       decoded = commands.read(buffer, decoded, end, this);
       runBatch();
     } catch (RuntimeException | Error e) {
-      hasDiverged = true;
+      diverge(e.toString());
       throw e;
     } finally {
       worker.end();
@@ -249,8 +264,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   private void checkNotDiverged() throws IOException {
-    if (hasDiverged) {
-      throw new IOException("this server lacks the memory or the database for a change");
+    if (divergence.get() instanceof String reason) {
+      throw new IOException("a change cannot be applied here: " + reason);
     }
   }
 
@@ -356,16 +371,27 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     return hasFailed;
   }
 
-  /** Whether a change was lost, so that only a full sync can restore the primary's data. */
-  public boolean hasDiverged() {
-    return hasDiverged;
+  /** Why a change was lost, so that only a full sync restores the primary's data; null: none. */
+  public @Nullable String divergence() {
+    return divergence.get();
   }
 
   @Override
-  public void refuse(String why) {
-    hasSkipped = true;
-    hasFailed = true;
-    LOG.error("The primary has sent a command that cannot run here: {}", why);
+  public void refuse(String why) throws IOException {
+    report("<unknown>", "ERR " + why);
+    diverge(why);
+    checkNotDiverged();
+  }
+
+  /** Who skips the values of unknown modules wants their commands skipped too. */
+  @Override
+  public void refuseUnknown(String why) throws IOException {
+    if (context.settings().get(RDB_SKIP_UNKNOWN_TYPES)) {
+      hasSkipped = true;
+      report("<unknown>", "ERR " + why);
+    } else {
+      refuse(why);
+    }
   }
 
   /**

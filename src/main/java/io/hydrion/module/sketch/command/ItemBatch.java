@@ -88,7 +88,7 @@ final class ItemBatch<T> {
     }
     outcomes.forEach(element);
     if (error != null) {
-      out.error(error);
+      out.error(error, !request.isReplaying()); // Redis replicates what has found a filter full
     }
   }
 }
