@@ -8,17 +8,22 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.Entry;
 import io.hydrion.store.NamedStore;
+import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.Bytes;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Commands for keys of any type: existence, names, other databases. */
 public final class GenericCommands {
@@ -122,12 +127,39 @@ public final class GenericCommands {
         reread(db, source); // the other lookup may have removed an expired key
       }
       ValueType old = Database.typeOf(copy);
+      long expireAt = source.expireAt();
+      db.select(from);
+      RdbOutput payload = payloadForLog(request, source);
+      db.select(to);
       db.storeCopy(copy, from, source);
       db.changed(copy, KeyspaceEvents.GENERIC, "copy_to");
       db.signalOverwritten(copy, old);
+      if (payload != null) {
+        Effects effect = request.worker().effects().named().begin(to, 6).word("RESTORE");
+        effect.argument(request, 2).number(expireAt == Partition.NEVER ? 0 : expireAt);
+        effect.bytes(payload.array(), 0, payload.size()).word("REPLACE").word("ABSTTL");
+        payload.release();
+      }
     }
     db.select(from);
     out.integer(isFree ? 1 : 0);
+  }
+
+  /** The value, if its copy is to be logged as RESTORE; the log's memory is then reserved. */
+  private static @Nullable RdbOutput payloadForLog(Request request, Entry source) {
+    Effects effects = request.worker().effects();
+    if (!effects.isKept()
+        || request.isReplaying()
+        || !source.isObject()
+        || !request.db().partition(source).object(source).isCopiedByRestore()) {
+      return null;
+    }
+    RdbOutput payload = DumpCommands.payload(request, source);
+    long bytes = (long) payload.size() + request.length(2);
+    if (!effects.tryReserve(bytes)) {
+      throw NoMemoryException.forWork(bytes);
+    }
+    return payload;
   }
 
   /**

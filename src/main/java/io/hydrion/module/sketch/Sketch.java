@@ -21,6 +21,11 @@ public abstract class Sketch implements ObjectValue {
   }
 
   @Override
+  public final boolean isCopiedByRestore() {
+    return true;
+  }
+
+  @Override
   public final long captureBytes() {
     return bytes();
   }

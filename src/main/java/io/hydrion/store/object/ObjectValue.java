@@ -25,6 +25,11 @@ public interface ObjectValue extends Value {
     return this;
   }
 
+  /** Whether Redis can hold such a value, but cannot COPY it. A copy is then logged as RESTORE. */
+  default boolean isCopiedByRestore() {
+    return false;
+  }
+
   /**
    * The content as it is now, for a snapshot to save on another thread while this one changes. Only
    * large objects are asked. If the heap is too full for that, this throws a {@code

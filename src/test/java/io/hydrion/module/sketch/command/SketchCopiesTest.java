@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.LoggedCommands;
 import io.hydrion.testing.RandomSketches;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.util.Bytes;
@@ -96,6 +97,29 @@ class SketchCopiesTest extends StoreServers {
     commands.run(client, 200);
     check(client, "SWAPDB 0 1", "OK");
     check(client, digests, before);
+  }
+
+  @Test
+  void copy_isReplicatedAsRestore_sinceRedisCannotCopyASketch() throws IOException {
+    Hydrion primary = start("a", "appendonly yes", "appendfsync always", "aof-checksums no");
+    Hydrion replica = start("b", "replicaof 127.0.0.1 " + primary.port());
+    HydrionClient client = primary.client();
+    commands.create(client).run(client, 200);
+    awaitSync(primary, replica);
+    check(client, "EXPIRE " + RandomSketches.KEYS.getFirst() + " 1000", 1L);
+    for (String key : RandomSketches.KEYS) {
+      check(client, "COPY " + key + " " + key + " DB 1", 1L);
+      check(client, "COPY " + key + " last REPLACE", 1L);
+    }
+    check(client, "SWAPDB 0 1", "OK");
+    commands.run(client, 200);
+    awaitSync(primary, replica);
+    assertThat(digest(replica)).isEqualTo(digest(primary));
+    awaitInfo(primary, "sync_full:1\r");
+    assertThat(LoggedCommands.in(directory.resolve("a")).stream().map(List::getFirst))
+        .doesNotContain("COPY")
+        .filteredOn("RESTORE"::equals)
+        .hasSize(2 * RandomSketches.KEYS.size());
   }
 
   @Test
