@@ -3,6 +3,7 @@ package io.hydrion.module.json;
 import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.math.MathContext;
 
 /** Numbers: integers from -2^63 to 2^64 - 1 are exact, and all others are doubles. */
 public final class JsonNumbers {
@@ -22,7 +23,7 @@ public final class JsonNumbers {
     if (!Double.isFinite(value)) {
       throw new JsonException("result is not a number, or out of range");
     }
-    String text = Double.toString(value);
+    String text = shortest(value);
     int e = text.indexOf('E');
     if (e < 0) {
       return FlatJson.ascii(text);
@@ -33,6 +34,17 @@ public final class JsonNumbers {
     }
     String plain = new BigDecimal(text).stripTrailingZeros().toPlainString();
     return FlatJson.ascii(plain.contains(".") ? plain : plain + ".0");
+  }
+
+  /** Java writes two digits where one is enough, if they are closer: 4.9E-324 for 5E-324. */
+  private static String shortest(double value) {
+    if (value != 0 && Math.abs(value) < Double.MIN_NORMAL) {
+      BigDecimal oneDigit = new BigDecimal(value, new MathContext(1));
+      if (oneDigit.doubleValue() == value) {
+        return oneDigit.toString();
+      }
+    }
+    return Double.toString(value);
   }
 
   static Json ofInteger(BigInteger value) {

@@ -88,15 +88,21 @@ public final class JsonTextReader {
       case START_OBJECT -> object(parser, depth + 1);
       case START_ARRAY -> array(parser, depth + 1);
       case VALUE_STRING -> string(parser);
-      case VALUE_NUMBER_INT ->
-          parser.getNumberType() == JsonParser.NumberType.BIG_INTEGER
-              ? JsonNumbers.ofInteger(parser.getBigIntegerValue())
-              : Json.of(parser.getLongValue());
+      case VALUE_NUMBER_INT -> integer(parser);
       case VALUE_NUMBER_FLOAT -> JsonNumbers.ofDouble(parser.getDoubleValue());
       case VALUE_TRUE, VALUE_FALSE -> Json.of(parser.getBooleanValue());
       case VALUE_NULL -> Json.ofNull();
       case null, default -> throw invalid("expected a value", parser.currentLocation());
     };
+  }
+
+  /** No integer is -0, so that is a double. */
+  private static Json integer(JsonParser parser) throws IOException {
+    if (parser.getNumberType() == JsonParser.NumberType.BIG_INTEGER) {
+      return JsonNumbers.ofInteger(parser.getBigIntegerValue());
+    }
+    long value = parser.getLongValue();
+    return value == 0 && parser.getTextLength() > 1 ? JsonNumbers.ofDouble(-0.0) : Json.of(value);
   }
 
   private Json object(JsonParser parser, int depth) throws IOException {

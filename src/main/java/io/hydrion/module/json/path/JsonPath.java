@@ -64,15 +64,13 @@ public final class JsonPath {
   }
 
   /**
-   * Adds a member to a document in which this path has no match.
+   * Adds a member to a document in which this {@linkplain #isStatic static} path has no match.
    *
    * @return the new document; null if it has no object for the member
-   * @throws JsonException unless the path has only names and indexes, and ends with a name
+   * @throws JsonException unless the path ends with a name
    */
   public @Nullable Json create(Json document, Json value, JsonBudget budget) {
-    if (!isStatic()) {
-      throw new JsonException("wrong static path");
-    }
+    assert isStatic() : text;
     if (!(steps.getLast() instanceof PathSelector.Name(FlatJson name))) {
       throw new JsonException("array index out of range");
     }
@@ -92,7 +90,8 @@ public final class JsonPath {
             && parentObjects(document, budget).size() > 0);
   }
 
-  private boolean isStatic() {
+  /** Whether it has only names and indexes. */
+  public boolean isStatic() {
     return steps.stream()
         .allMatch(step -> step instanceof PathSelector.Name || step instanceof PathSelector.Index);
   }
@@ -100,6 +99,14 @@ public final class JsonPath {
   private PathEdit parentObjects(Json document, JsonBudget budget) {
     JsonPath parent = new JsonPath(text, steps.subList(0, steps.size() - 1));
     return new PathEdit(document, parent, budget, match -> match.value().kind() == JsonKind.OBJECT);
+  }
+
+  /** The JSONPath that a legacy path stands for. */
+  public JsonPath modern() {
+    if (!isLegacy()) {
+      return this;
+    }
+    return isRoot() ? ROOT : new JsonPath((text.startsWith(".") ? "$" : "$.") + text, steps);
   }
 
   @Override

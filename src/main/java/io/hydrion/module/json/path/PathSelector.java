@@ -45,15 +45,14 @@ sealed interface PathSelector {
     }
   }
 
-  /** {@code [index]}, which counts from the end if it is negative. */
+  /** {@code [index]}, which counts from the end if it is negative, and then stops at the first. */
   record Index(int index) implements PathSelector {
     @Override
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
       if (from.value().kind() == JsonKind.ARRAY) {
-        int at = fromStart(index, from, search);
         JsonCursor element = search.members(from);
-        element.skipUntil(at);
-        if (at >= 0 && element.next()) {
+        element.skipUntil(fromStart(index, from, search));
+        if (element.next()) {
           to.accept(from.child(element));
         }
       }
@@ -66,7 +65,7 @@ sealed interface PathSelector {
     public void select(PathMatch from, Search search, Consumer<PathMatch> to) {
       int limit = from.value().kind() == JsonKind.ARRAY ? fromStart(end, from, search) : 0;
       JsonCursor element = search.members(from);
-      for (long at = Math.max(0, fromStart(start, from, search)); at < limit; at += step) {
+      for (long at = fromStart(start, from, search); at < limit; at += step) {
         element.skipUntil((int) at);
         if (!element.next()) {
           return;
@@ -77,7 +76,7 @@ sealed interface PathSelector {
   }
 
   private static int fromStart(int index, PathMatch array, Search search) {
-    return index < 0 ? index + array.value().size(search.budget()) : index;
+    return index < 0 ? Math.max(0, index + array.value().size(search.budget())) : index;
   }
 
   /** {@code [?(condition)]}, and {@code *}, whose condition always holds. */

@@ -17,6 +17,7 @@ import io.hydrion.module.json.JsonOperations;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.json.service.JsonCall.Updated;
 import io.hydrion.module.json.service.JsonCall.Wanted;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -34,7 +35,7 @@ public final class JsonArrayCommands {
               .syntax("key path index:integer value [value ...]")
               .summary("Inserts values into arrays in a JSON document.")
               .run(handler(JsonArrayCommands::insert)),
-          row("JSON.ARRTRIM", 5, "1.0.0", WRITE)
+          row("JSON.ARRTRIM", -5, "1.0.0", WRITE)
               .syntax("key path start:integer stop:integer")
               .summary("Keeps only a range of arrays in a JSON document.")
               .run(handler(JsonArrayCommands::trim)),
@@ -99,7 +100,7 @@ public final class JsonArrayCommands {
     if (hasFormat && !request.isReplaying()) { // a log does not tell the client's protocol
       JsonReplyFormat.requireResp3(call.out);
       if (path.isLegacy() && format != JsonReplyFormat.STRINGS) {
-        throw new JsonException("legacy paths are not supported with FORMAT");
+        throw new CommandError("Legacy paths are supported only with FORMAT STRINGS");
       }
     }
     long index = indexOrLast(request, at + 1);

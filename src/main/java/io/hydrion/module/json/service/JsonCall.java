@@ -44,7 +44,7 @@ final class JsonCall {
   /** For the budget, an argument is this many bytes longer: it may have a few leaves copied. */
   private static final int ARGUMENT_BYTES = 64;
 
-  private static final int SHOWN_MAX = 200;
+  static final int SHOWN_MAX = 200;
 
   /** The values that a command applies to. */
   record Wanted(String name, Predicate<JsonKind> kinds) {
@@ -106,6 +106,7 @@ final class JsonCall {
     return Bytes.string(Bytes.utf8(Printable.abbreviate(text, SHOWN_MAX)));
   }
 
+  /** Most commands name the path in its {@linkplain JsonPath#modern modern} form, as in Redis. */
   static CommandError noMatch(JsonPath path) {
     return new CommandError("ERR Path '" + shown(path.toString()) + "' does not exist");
   }
@@ -113,6 +114,12 @@ final class JsonCall {
   static CommandError noMatch(JsonPath path, Wanted wanted) {
     String or = wanted.equals(Wanted.NUMBER) ? " or does not contains " : " or not "; // sic
     return new CommandError(noMatch(path).getMessage() + or + wanted.name());
+  }
+
+  static CommandError wrongType(Wanted wanted, String found) {
+    return new CommandError(
+        "WRONGTYPE wrong type of path value - expected %s but found %s"
+            .formatted(wanted.noun(), found));
   }
 
   private void checkMemory(long heldBytes, long newBytes) {
@@ -151,14 +158,6 @@ final class JsonCall {
   Json value(int i) {
     MemoryCheck.forValue(request, request.length(i));
     return JsonTextReader.read(request.bytes(i), request.offset(i), request.length(i), budget);
-  }
-
-  Json value(int i, Wanted wanted) {
-    Json value = value(i);
-    if (!wanted.accepts(value)) {
-      throw new JsonException("expected " + wanted.name() + " but found " + value.kind().label());
-    }
-    return value;
   }
 
   // ---- keys
@@ -248,23 +247,11 @@ final class JsonCall {
     }
     Json value = first(document, path);
     if (value == null) {
-      throw noMatch(path);
+      throw noMatch(path.modern());
     } else if (!wanted.accepts(value)) {
-      throw new CommandError(
-          "WRONGTYPE wrong type of path value - expected %s but found %s"
-              .formatted(wanted.noun(), value.kind().label()));
+      throw wrongType(wanted, value.kind().label());
     }
     return function.apply(value);
-  }
-
-  /**
-   * For the commands that have one error for a legacy path without a match and with a wrong one.
-   */
-  void requireMatch(Json document, JsonPath path, Wanted wanted) {
-    if (path.isLegacy()
-        && !(first(document, path) instanceof Json value && wanted.accepts(value))) {
-      throw noMatch(path, wanted);
-    }
   }
 
   /** The matches at which a value is to be put. */
@@ -315,7 +302,8 @@ final class JsonCall {
     Insertion insertion = new Insertion();
     PathEdit matches = find(document, path, wanted, insertion);
     if (path.isLegacy() && matches.size() == 0) {
-      throw noMatch(path, wanted);
+      boolean isAppend = request.command().name().equals("json.arrappend");
+      throw noMatch(isAppend ? path : path.modern(), wanted);
     }
     if (inserted != null) {
       insertion.check(request, inserted);
@@ -383,8 +371,11 @@ final class JsonCall {
       return;
     }
     Json document = existingDocument(entry);
-    if (wanted.equals(Wanted.ARRAY)) {
-      requireMatch(document, path, wanted);
+    if (wanted.equals(Wanted.ARRAY) && path.isLegacy()) {
+      Json value = first(document, path);
+      if (value == null || !wanted.accepts(value)) {
+        throw value == null ? noMatch(path) : noMatch(path, wanted);
+      }
     }
     reply(query(document, path, wanted, this::sizeOf));
   }

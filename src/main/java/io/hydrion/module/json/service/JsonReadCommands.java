@@ -160,9 +160,12 @@ public final class JsonReadCommands {
       JsonPath path = call.path(arguments.getInt(i));
       FlatJson name = JsonStrings.name(path.toString());
       if (names.add(name)) {
-        result.add(
-            name,
-            areLegacy ? values(call, document, path) : call.map(document, path, value -> value));
+        Json found =
+            areLegacy ? call.first(document, path) : call.map(document, path, value -> value);
+        if (found == null) {
+          throw JsonCall.noMatch(path);
+        }
+        result.add(name, found);
       }
     }
     return result.build();
@@ -238,8 +241,11 @@ public final class JsonReadCommands {
     Json document = path.isLegacy() ? call.document(entry) : call.existingDocument(entry);
     if (document == null || isMissing(call, document, path)) {
       call.out.nil();
+    } else if (path.isLegacy()
+        && call.first(document, path) instanceof Json value
+        && !Wanted.OBJECT.accepts(value)) {
+      throw JsonCall.noMatch(path.modern(), Wanted.OBJECT);
     } else {
-      call.requireMatch(document, path, Wanted.OBJECT);
       call.reply(call.query(document, path, Wanted.OBJECT, object -> names(object, call.budget)));
     }
   }

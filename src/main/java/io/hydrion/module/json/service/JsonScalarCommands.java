@@ -11,6 +11,7 @@ import io.hydrion.module.json.JsonOperations;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.json.service.JsonCall.Updated;
 import io.hydrion.module.json.service.JsonCall.Wanted;
+import io.hydrion.protocol.CommandError;
 import java.util.List;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -19,15 +20,15 @@ import org.jspecify.annotations.Nullable;
 public final class JsonScalarCommands {
   public static final List<CommandDefinition> TABLE =
       List.of(
-          row("JSON.NUMINCRBY", 4, "1.0.0", WRITE | DENYOOM)
+          row("JSON.NUMINCRBY", -4, "1.0.0", WRITE | DENYOOM)
               .syntax("key path value:double")
               .summary("Adds to numbers in a JSON document.")
               .run(handler(call -> calculate(call, JsonNumbers::add))),
-          row("JSON.NUMMULTBY", 4, "1.0.0", WRITE | DENYOOM)
+          row("JSON.NUMMULTBY", -4, "1.0.0", WRITE | DENYOOM)
               .syntax("key path value:double")
               .summary("Multiplies numbers in a JSON document.")
               .run(handler(call -> calculate(call, JsonNumbers::multiply))),
-          row("JSON.NUMPOWBY", 4, "2.0.0", WRITE | DENYOOM)
+          row("JSON.NUMPOWBY", -4, "2.0.0", WRITE | DENYOOM)
               .syntax("key path value:double")
               .summary("Raises numbers in a JSON document to a power.")
               .run(handler(call -> calculate(call, JsonNumbers::power))),
@@ -39,7 +40,7 @@ public final class JsonScalarCommands {
               .syntax("key [path]")
               .summary("Returns the lengths of strings in a JSON document, in bytes.")
               .run(handler(call -> call.replySizes(Wanted.STRING))),
-          row("JSON.TOGGLE", 3, "2.0.0", WRITE | DENYOOM)
+          row("JSON.TOGGLE", -3, "2.0.0", WRITE | DENYOOM)
               .syntax("key path")
               .summary("Negates booleans in a JSON document.")
               .run(handler(JsonScalarCommands::toggle)));
@@ -47,21 +48,21 @@ public final class JsonScalarCommands {
   private JsonScalarCommands() {}
 
   private static void calculate(JsonCall call, BinaryOperator<Json> operation) {
-    JsonPath path = call.path(2);
-    Json operand = call.value(3, Wanted.NUMBER);
+    JsonPath path = call.out.isResp3() ? call.path(2).modern() : call.path(2);
+    Json operand = call.value(3);
     List<@Nullable Json> results =
         call.update(
             path,
             Wanted.NUMBER,
             null,
             number -> {
+              if (!Wanted.NUMBER.accepts(operand)) {
+                throw new CommandError("bad input number");
+              }
               Json result = operation.apply(number, operand);
               return new Updated(result, result);
             });
     if (call.out.isResp3()) {
-      if (path.isLegacy()) {
-        call.out.array(1);
-      }
       call.replyEach(path, results, JsonReplies::plain);
     } else if (path.isLegacy()) {
       call.replyEach(path, results, JsonReplies::text);
@@ -71,15 +72,21 @@ public final class JsonScalarCommands {
   }
 
   private static void append(JsonCall call) {
-    call.requireAtMost(4);
-    JsonPath path = call.request.argc() == 4 ? call.path(2) : JsonPath.LEGACY_ROOT;
-    Json suffix = call.value(call.request.argc() - 1, Wanted.STRING);
+    boolean hasPath = call.request.argc() > 3;
+    JsonPath path = hasPath ? call.path(2) : JsonPath.LEGACY_ROOT;
+    int at = hasPath ? 3 : 2;
+    Json suffix = call.value(at);
     List<@Nullable Json> lengths =
         call.update(
             path,
             Wanted.STRING,
             suffix,
-            string -> call.withSize(JsonOperations.concat(string, suffix, call.budget)));
+            string -> {
+              if (!Wanted.STRING.accepts(suffix)) {
+                throw JsonCall.wrongType(Wanted.STRING, call.request.text(at, JsonCall.SHOWN_MAX));
+              }
+              return call.withSize(JsonOperations.concat(string, suffix, call.budget));
+            });
     call.replyEach(path, lengths, JsonReplies::plain);
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.module.json.FlatJson;
 import io.hydrion.module.json.Json;
 import io.hydrion.module.json.JsonException;
 import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonNumbers;
 import io.hydrion.module.json.JsonOperations;
 import io.hydrion.module.json.path.JsonPath;
 import io.hydrion.module.json.path.PathEdit;
@@ -43,7 +44,7 @@ public final class JsonWriteCommands {
               .trait(CommandTrait.SPLITS_ON_REQUEST)
               .summary("Sets values in several JSON documents, all or none.")
               .run(handler(JsonWriteCommands::setMany)),
-          row("JSON.MERGE", 4, "2.6.0", WRITE | DENYOOM)
+          row("JSON.MERGE", -4, "2.6.0", WRITE | DENYOOM)
               .syntax("key path value")
               .summary("Applies a merge patch to values in a JSON document.")
               .run(handler(JsonWriteCommands::merge)),
@@ -76,7 +77,10 @@ public final class JsonWriteCommands {
   private JsonWriteCommands() {}
 
   private static void set(JsonCall call) {
-    Request request = call.request;
+    put(call, options(call.request), (old, value) -> value);
+  }
+
+  private static Condition options(Request request) {
     Condition condition = Condition.ALWAYS;
     for (int i = 4; i < request.argc(); i++) {
       if (condition == Condition.ALWAYS && (request.is(i, "nx") || request.is(i, "xx"))) {
@@ -88,10 +92,13 @@ public final class JsonWriteCommands {
         throw new CommandError(Errors.SYNTAX);
       }
     }
-    put(call, condition, (old, value) -> value);
+    return condition;
   }
 
   private static void merge(JsonCall call) {
+    if (options(call.request) != Condition.ALWAYS) {
+      throw new CommandError(Errors.SYNTAX);
+    }
     put(call, Condition.ALWAYS, (old, patch) -> JsonOperations.merge(old, patch, call.budget));
   }
 
@@ -131,7 +138,11 @@ public final class JsonWriteCommands {
     }
     Insertion insertion = new Insertion();
     PathEdit matches = call.find(document, path, Wanted.ANY, insertion);
-    if (condition == (matches.size() == 0 ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
+    boolean adds =
+        condition == Condition.IF_ABSENT || (condition == Condition.ALWAYS && matches.size() == 0);
+    if (adds && !path.isStatic()) {
+      throw new CommandError("Err wrong static path"); // sic
+    } else if (condition == (matches.size() == 0 ? Condition.IF_PRESENT : Condition.IF_ABSENT)) {
       return null;
     } else if (path.isRoot()) {
       return combine.apply(document, value);
@@ -218,7 +229,10 @@ public final class JsonWriteCommands {
 
   private static Json cleared(Json value) {
     JsonKind kind = value.kind();
-    return kind.isContainer() ? JsonOperations.empty(kind) : kind.isNumeric() ? Json.of(0) : value;
+    if (kind.isContainer()) {
+      return JsonOperations.empty(kind);
+    }
+    return kind.isNumeric() && JsonNumbers.doubleValue(value) != 0 ? Json.of(0) : value;
   }
 
   /** Replies how many matches have changed, and returns the new document. */

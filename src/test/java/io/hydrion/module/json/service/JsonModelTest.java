@@ -105,7 +105,8 @@ class JsonModelTest extends StoreServers {
       selects = place -> chosen.name.equals(place.name);
     } else if (random.nextBoolean()) {
       path.append('[').append(fromEnd).append(']');
-      selects = place -> place.name == null && place.index == place.parent.size() + fromEnd;
+      selects =
+          place -> place.name == null && place.index == Math.max(0, place.parent.size() + fromEnd);
     } else {
       path.append("[%d::%d]".formatted(chosen.index, stride));
       selects =
