@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * rename-command: {FLUSHALL: ""}}. Numbers are taken literally, so that {@code unixsocketperm:
  * 0770} means the same as in redis.conf.
  */
-final class StructuredParser {
+public final class StructuredParser {
   private static final int VALUES_MAX = 100_000;
 
   /** HyperCache's sections, which only group directives. */
@@ -44,6 +44,20 @@ final class StructuredParser {
 
   private static boolean isJson(String file) {
     return file.toLowerCase(Locale.ROOT).endsWith(".json");
+  }
+
+  /**
+   * The directives of a JSON document as arguments of CONFIG SET: name, value, name, value.
+   *
+   * @throws ConfigException when it is invalid
+   */
+  public static List<String> pairs(byte[] json) {
+    List<String> pairs = new ArrayList<>();
+    parse(
+        json,
+        "config.json",
+        line -> pairs.addAll(List.of(line.name(), String.join(" ", line.arguments()))));
+    return pairs;
   }
 
   /** Passes on each statement of {@code content}. */

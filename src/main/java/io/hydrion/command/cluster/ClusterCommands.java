@@ -313,7 +313,14 @@ public final class ClusterCommands {
         .sub("CONFIG", -2, "8.0.0", CHANGES_CLUSTER, "json=[json]")
         .complexity("O(N), N = nodes")
         .summary("Returns or replaces the file that all nodes have in common.")
-        .run(onNode(ClusterCommands::configure));
+        .run(
+            (request, out) -> {
+              if (request.settings().get(CLUSTER_ENABLED)) {
+                onNode(ClusterCommands::configure).handle(request, out);
+              } else {
+                SingleNodeFile.configure(request, out);
+              }
+            });
     container
         .sub("DELSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
         .complexity("O(N), N = slots")

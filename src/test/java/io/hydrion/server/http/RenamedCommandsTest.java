@@ -30,7 +30,8 @@ class RenamedCommandsTest {
     try (HttpServerFixture http =
         hiding(
             "EVENT.APPEND EVENT.DELETE EVENT.READ EVENT.READALL EVENT.SUBSCRIBE EVENT.SUBSCRIBEALL"
-                + " EVENT.SNAPSHOT CACHE.GET CACHE.SET DEL INFO CLUSTER EVAL SUBSCRIBE MONITOR")) {
+                + " EVENT.SNAPSHOT CACHE.GET CACHE.SET DEL INFO CLUSTER CONFIG EVAL SUBSCRIBE"
+                + " MONITOR")) {
       String body = "{\"commands\":[{\"cmd_type\":\"GET\",\"key\":\"a\"}]}";
       for (String request :
           List.of(

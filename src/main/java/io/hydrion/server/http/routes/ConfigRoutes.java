@@ -1,19 +1,34 @@
 package io.hydrion.server.http.routes;
 
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.StructuredParser;
+import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.Routes;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.OptionalDependency;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 
-/** {@code /config}: the file shared by all nodes of a cluster. */
+/**
+ * {@code /config}: changes the configuration while the server runs. A body is the file that
+ * describes all nodes, or else directives, as in a configuration file in JSON.
+ */
 public final class ConfigRoutes implements Routes {
   private static final String JSON = "application/json";
+  private static final int BODY_BYTES_MAX = 1024 * 1024;
+  private static final JsonFactory PARSERS = new JsonFactory();
 
   private final HttpGateway gateway;
 
@@ -43,13 +58,69 @@ public final class ConfigRoutes implements Routes {
   private void post(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.body(
-        body ->
-            exchange.run(
-                command(body),
-                reply -> {
-                  check(reply);
-                  exchange.respond(200, JSON, Buffer.buffer(body));
-                }));
+        body -> {
+          if (body.length > BODY_BYTES_MAX) {
+            throw new HttpException(413, "ERR a configuration has at most 1 MB");
+          } else if (describesNodes(body)) {
+            replaceNodes(exchange, body);
+          } else {
+            setDirectives(exchange, body);
+          }
+        });
+  }
+
+  private static boolean describesNodes(byte[] body) {
+    try (JsonParser in = PARSERS.createParser(body)) {
+      if (in.nextToken() != JsonToken.START_OBJECT) {
+        throw new HttpException(400, "ERR a configuration is a JSON object");
+      }
+      while (in.nextFieldName() instanceof String name) {
+        if (name.equals("ClusterName") || name.equals("Nodes")) {
+          return true;
+        }
+        in.nextToken();
+        in.skipChildren();
+      }
+      return false;
+    } catch (IOException e) {
+      return false; // the parser of directives tells why
+    }
+  }
+
+  private static void replaceNodes(Exchange exchange, byte[] body) {
+    exchange.run(
+        command(body),
+        reply -> {
+          check(reply);
+          exchange.respond(200, JSON, Buffer.buffer(body));
+        });
+  }
+
+  /** Sets all or none, and then writes the server's file. */
+  private static void setDirectives(Exchange exchange, byte[] body) {
+    List<String> words = new ArrayList<>(List.of("CONFIG", "SET"));
+    try {
+      words.addAll(StructuredParser.pairs(body));
+    } catch (ConfigException e) {
+      throw new HttpException(400, "ERR " + e.getMessage());
+    } catch (NoClassDefFoundError e) {
+      throw new HttpException(400, "ERR " + OptionalDependency.YAML.neededBy("POST /config"));
+    }
+    exchange.run(
+        new OutputBuffer(256).command(words.toArray(String[]::new)),
+        reply -> {
+          check(reply);
+          exchange.run(
+              new OutputBuffer(64).command("CONFIG", "REWRITE"),
+              rewritten -> exchange.respondJson(200, outcome(rewritten)));
+        });
+  }
+
+  private static OutputBuffer outcome(OutputBuffer rewritten) {
+    OutputBuffer json = new OutputBuffer(128).add("{\"applied\":true,\"saved\":");
+    return rewritten.reader().next() instanceof RespReader.ReplyError error
+        ? json.add("false,\"reason\":").string(error.message()).add('}')
+        : json.add("true}");
   }
 
   private static void check(OutputBuffer reply) {
