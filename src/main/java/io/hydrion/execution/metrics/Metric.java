@@ -196,7 +196,7 @@ public enum Metric implements MetricFamily {
       COUNTER, "cpu_sys_main_thread_seconds_total", "CPU time of the I/O threads in the kernel"),
   USED_CPU_USER_MAIN_THREAD(
       COUNTER, "cpu_user_main_thread_seconds_total", "CPU time of the I/O threads in user mode"),
-  UNEXPECTED_ERROR_REPLIES(COUNTER, Metric.UNUSED),
+  UNEXPECTED_ERROR_REPLIES(COUNTER, "Commands of the primary that have failed here"),
   TOTAL_ERROR_REPLIES(COUNTER, "Error replies"),
   DUMP_PAYLOAD_SANITIZATIONS(COUNTER, Metric.UNUSED),
   TOTAL_READS_PROCESSED(COUNTER, "Reads from sockets"),
