@@ -124,8 +124,8 @@ public final class KeyFinders {
   /** The position behind as many keys as argument 1 says; 0: there are not as many. */
   private static int intoAt(Arguments arguments) {
     boolean isNumber = arguments.argc() > 2 && arguments.isLong(1);
-    long keys = isNumber ? arguments.longAt(1) : 0;
-    return keys < 1 || keys > arguments.argc() - 2 ? 0 : (int) keys + 2;
+    long keys = isNumber ? arguments.longAt(1) : -1;
+    return keys < 0 || keys > arguments.argc() - 2 ? 0 : (int) keys + 2;
   }
 
   /** The single key of MIGRATE, or those after KEYS, which requires the single key to be empty. */

@@ -339,6 +339,7 @@ public final class Interpreter {
       }
       case Cast cast -> cast(evaluate(cast.value(), row), cast.value().type(), cast.type());
       case Call call -> call(call, all(call.arguments(), row));
+      case Expression.RowCall call -> throw new IllegalArgumentException(call.function().name());
     };
   }
 

@@ -5,18 +5,19 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Computes one aggregate for each group. Not thread-safe. */
 public abstract class Accumulator {
   /**
-   * Accumulates values.
+   * Accumulates rows.
    *
-   * @param values one for each row, or null for COUNT of rows
+   * @param arguments a vector for each of {@link AggregateCall#arguments}
    * @param groups the group of each row; null when there is only one
    * @param known how many groups there are now
    */
-  public abstract void add(@Nullable Vector values, int @Nullable [] groups, int n, int known);
+  public abstract void add(List<Vector> arguments, int @Nullable [] groups, int n, int known);
 
   /**
    * Merges in some groups from another accumulator of the same kind. Several threads may read the
@@ -46,7 +47,10 @@ public abstract class Accumulator {
               ? new DoubleSum(call.kind() == AggregateCall.Kind.AVG, memory)
               : new LongSum(type, call.kind() == AggregateCall.Kind.AVG, memory);
       case VAR_SAMP, VAR_POP -> new Variance(call.kind() == AggregateCall.Kind.VAR_SAMP, memory);
-      case PERCENTILE_CONT, PERCENTILE_DISC, STRING_AGG ->
+      case COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 ->
+          new Covariance(call.kind(), memory);
+      case ARG_MIN, ARG_MAX -> new ArgMinMax(call, memory);
+      case PERCENTILE_CONT, PERCENTILE_DISC, MODE, STRING_AGG ->
           throw new IllegalArgumentException(call.kind() + " needs sorted values");
       case SINGLE ->
           new SingleValue(

@@ -3,6 +3,7 @@ package io.hydrion.module.table.aggregate;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** COUNT. */
@@ -19,9 +20,9 @@ final class CountAccumulator extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
     long[] to = counts.reserve(known);
-    boolean[] nulls = values == null ? null : values.nulls();
+    boolean[] nulls = arguments.isEmpty() ? null : arguments.getFirst().nulls();
     if (groups == null) {
       int missing = 0;
       for (int i = 0; nulls != null && i < n; i++) {

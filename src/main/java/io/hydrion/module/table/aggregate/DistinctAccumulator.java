@@ -31,8 +31,8 @@ final class DistinctAccumulator extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector from, int @Nullable [] of, int n, int known) {
-    Vector all = Objects.requireNonNull(from);
+  public void add(List<Vector> arguments, int @Nullable [] of, int n, int known) {
+    Vector all = arguments.getFirst();
     Scratch.Mark mark = scratch.mark();
     long[] wide = scratch.longs();
     for (int i = 0; i < n; i++) {
@@ -57,7 +57,7 @@ final class DistinctAccumulator extends Accumulator {
     }
     Vector firsts = all.gather(fresh, count, false, scratch);
     values.append(firsts);
-    inner.add(firsts, freshGroups, count, known);
+    inner.add(List.of(firsts), freshGroups, count, known);
     scratch.release(mark);
   }
 
@@ -80,7 +80,7 @@ final class DistinctAccumulator extends Accumulator {
       }
       if (count > 0) {
         Vector batch = theirs.read(start, size, batches).gather(rows, count, false, batches);
-        add(batch, mapped, count, known);
+        add(List.of(batch), mapped, count, known);
       }
       batches.release(mark);
     }

@@ -4,6 +4,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** SUM and AVG of floating-point numbers. */
@@ -29,10 +30,8 @@ final class DoubleSum extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
-    if (values == null) {
-      throw new IllegalArgumentException("a sum needs values");
-    }
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector values = arguments.getFirst();
     present.add(values, groups, n, known);
     double[] to = reserve(known);
     double[] from = values.doubles();

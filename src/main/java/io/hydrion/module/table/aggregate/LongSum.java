@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** SUM and AVG of integers and decimals. */
@@ -30,10 +31,8 @@ final class LongSum extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
-    if (values == null) {
-      throw new IllegalArgumentException("a sum needs values");
-    }
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector values = arguments.getFirst();
     present.add(values, groups, n, known);
     long[] to = low.reserve(known);
     long[] from = values.longs();

@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** MIN and MAX of numbers, dates and booleans, by their order as longs. */
@@ -24,10 +25,8 @@ final class MinMax extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
-    if (values == null) {
-      throw new IllegalArgumentException("MIN and MAX need values");
-    }
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector values = arguments.getFirst();
     present.add(values, groups, n, known);
     long[] to = best.reserve(known);
     Scratch.Mark mark = scratch.mark();

@@ -3,6 +3,7 @@ package io.hydrion.module.table.aggregate;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +27,7 @@ final class NonNullCounts {
       count();
     }
     if (counting) {
-      counts.add(values, groups, n, known);
+      counts.add(List.of(values), groups, n, known);
     }
     seen = Math.max(seen, known);
   }

@@ -4,6 +4,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The value of the only row of each group. */
@@ -20,9 +21,9 @@ final class SingleValue extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector batch, int @Nullable [] groups, int n, int known) {
-    rows.add(null, groups, n, known);
-    values.add(batch, groups, n, known);
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    rows.add(List.of(), groups, n, known);
+    values.add(arguments, groups, n, known);
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.StringPool;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** MIN and MAX of texts and byte strings. */
@@ -29,10 +30,8 @@ final class StringMinMax extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
-    if (values == null) {
-      throw new IllegalArgumentException("MIN and MAX need values");
-    }
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector values = arguments.getFirst();
     reserve(known);
     StringPool pool = values.pool();
     for (int i = 0; i < n; i++) {

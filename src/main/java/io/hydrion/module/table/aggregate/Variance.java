@@ -4,7 +4,7 @@ import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Vector;
 import java.util.Arrays;
-import java.util.Objects;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** VAR_SAMP and VAR_POP, by the updates of Welford and Chan: a large mean costs no digits. */
@@ -31,8 +31,8 @@ public final class Variance extends Accumulator {
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] groups, int n, int known) {
-    Vector all = Objects.requireNonNull(values);
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector all = arguments.getFirst();
     reserve(known);
     for (int i = 0; i < n; i++) {
       if (!all.isNull(i)) {

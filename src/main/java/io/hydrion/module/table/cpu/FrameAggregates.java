@@ -10,6 +10,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.AggregateCall.Kind;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -22,21 +23,26 @@ final class FrameAggregates {
   private static final int ACCUMULATED_MIN = 1 << 16;
 
   private final AggregateCall call;
+  private final List<Vector> arguments;
+
+  /** The first argument; null for COUNT of rows. */
   private final @Nullable Vector values;
+
   private final int[] starts;
   private final int[] ends;
   private final int size;
   private final Query query;
 
   /**
-   * @param values null for COUNT of rows
+   * @param arguments a vector for each of {@link AggregateCall#arguments}
    * @param starts for each row, the first row of its frame
    * @param ends for each row, the row after its frame
    */
   FrameAggregates(
-      AggregateCall call, @Nullable Vector values, int[] starts, int[] ends, Query query) {
+      AggregateCall call, List<Vector> arguments, int[] starts, int[] ends, Query query) {
     this.call = call;
-    this.values = values;
+    this.arguments = arguments;
+    values = arguments.isEmpty() ? null : arguments.getFirst();
     this.starts = starts;
     this.ends = ends;
     this.query = query;
@@ -67,7 +73,20 @@ final class FrameAggregates {
     return switch (call.kind()) {
       case COUNT, SUM, AVG, MIN, MAX -> new Totals(nodes);
       case VAR_SAMP, VAR_POP -> new Moments(nodes);
-      case SINGLE, PERCENTILE_CONT, PERCENTILE_DISC, STRING_AGG -> null;
+      case SINGLE,
+          PERCENTILE_CONT,
+          PERCENTILE_DISC,
+          MODE,
+          STRING_AGG,
+          ARG_MIN,
+          ARG_MAX,
+          COVAR_SAMP,
+          COVAR_POP,
+          CORR,
+          REGR_SLOPE,
+          REGR_INTERCEPT,
+          REGR_R2 ->
+          null;
     };
   }
 
@@ -123,7 +142,11 @@ final class FrameAggregates {
   private void add(Accumulator accumulator, int[] rows, int[] groups, int n, Scratch scratch) {
     query.check();
     Scratch.Mark mark = scratch.mark();
-    accumulator.add(values().gather(rows, n, false, scratch), groups, n, groups[n - 1] + 1);
+    accumulator.add(
+        arguments.stream().map(all -> all.gather(rows, n, false, scratch)).toList(),
+        groups,
+        n,
+        groups[n - 1] + 1);
     scratch.release(mark);
   }
 

@@ -53,12 +53,7 @@ final class Groups implements Stage {
     Scratch scratch = batch.scratch();
     int[] groups = keys.length == 0 ? null : number(evaluate(keys, batch), batch.size(), scratch);
     for (int i = 0; i < accumulators.length; i++) {
-      Vector[] values = evaluate(arguments[i], batch);
-      if (accumulators[i] instanceof SortingAccumulator sorting) {
-        sorting.add(List.of(values), groups, batch.size());
-      } else {
-        accumulators[i].add(values.length == 0 ? null : values[0], groups, batch.size(), size());
-      }
+      accumulators[i].add(List.of(evaluate(arguments[i], batch)), groups, batch.size(), size());
     }
   }
 

@@ -9,14 +9,12 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.plan.AggregateCall;
 import io.hydrion.module.table.plan.SortKey;
-import java.math.BigDecimal;
-import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Percentiles and STRING_AGG, which keep all values, and sort them at the end. */
+/** Percentiles, MODE and STRING_AGG, which keep all values, and sort them at the end. */
 final class SortingAccumulator extends Accumulator {
   private final AggregateCall call;
   private final Query query;
@@ -34,18 +32,16 @@ final class SortingAccumulator extends Accumulator {
 
   /** The accumulator of any call. */
   static Accumulator of(AggregateCall call, Query query) {
-    return call.parameter() == null
-        ? Accumulator.of(call, query.memory())
+    if (!call.kind().sorts()) {
+      return Accumulator.of(call, query.memory());
+    }
+    return NumberPercentile.computes(call)
+        ? new NumberPercentile(call, query)
         : new SortingAccumulator(call, query);
   }
 
   @Override
-  public void add(@Nullable Vector values, int @Nullable [] of, int n, int known) {
-    add(List.of(Objects.requireNonNull(values)), of, n);
-  }
-
-  /** Adds rows, with a vector for each of {@link AggregateCall#arguments}. */
-  void add(List<Vector> arguments, int @Nullable [] of, int n) {
+  public void add(List<Vector> arguments, int @Nullable [] of, int n, int known) {
     for (int row = 0; row < n; row++) {
       if (!arguments.getFirst().isNull(row)) {
         add(arguments, row, of == null ? 0 : of[row]);
@@ -97,8 +93,17 @@ final class SortingAccumulator extends Accumulator {
         to.appendNull();
       } else if (call.kind() == AggregateCall.Kind.STRING_AGG) {
         join(values, rows, n, to);
+      } else if (call.kind() == AggregateCall.Kind.MODE) {
+        to.append(values, mode(values, rows, n), 1);
       } else {
-        percentile(values, rows, n, to);
+        NumberPercentile.Place place = NumberPercentile.Place.of(call, n);
+        if (place.share() == 0) {
+          to.append(values, rows[place.rank()], 1);
+        } else {
+          to.append(
+              place.between(
+                  values.doubles()[rows[place.rank()]], values.doubles()[rows[place.rank() + 1]]));
+        }
       }
     }
     query.memory().free(4L * rows.length);
@@ -119,12 +124,9 @@ final class SortingAccumulator extends Accumulator {
     return RadixSorter.sort(keys.toArray(Vector[]::new), by, groups.size(), query);
   }
 
-  private Object parameter() {
-    return Objects.requireNonNull(Objects.requireNonNull(call.parameter()).value());
-  }
-
   private void join(Vector values, int[] rows, int n, ColumnBuilder to) {
-    byte[] separator = (byte[]) parameter();
+    byte[] separator =
+        (byte[]) Objects.requireNonNull(Objects.requireNonNull(call.parameter()).value());
     StringPool pool = values.pool();
     to.appendValue(new byte[0]);
     for (int i = 0; i < n; i++) {
@@ -133,20 +135,20 @@ final class SortingAccumulator extends Accumulator {
     }
   }
 
-  private void percentile(Vector values, int[] rows, int n, ColumnBuilder to) {
-    // As a decimal: 0.28 of 25 values are 7, and not a little more.
-    BigDecimal fraction = BigDecimal.valueOf((double) parameter());
-    if (call.kind() == AggregateCall.Kind.PERCENTILE_DISC) {
-      BigDecimal count = fraction.multiply(BigDecimal.valueOf(n)).setScale(0, RoundingMode.CEILING);
-      to.append(values, rows[Math.max(0, count.intValue() - 1)], 1);
-      return;
+  /** A row of the first of the longest runs of equal values. */
+  private static int mode(Vector values, int[] rows, int n) {
+    int best = 0;
+    int longest = 0;
+    for (int start = 0, end = 0; start < n; start = end) {
+      while (end < n && values.compare(rows[end], values, rows[start]) == 0) {
+        end++;
+      }
+      if (end - start > longest) {
+        longest = end - start;
+        best = start;
+      }
     }
-    BigDecimal place = fraction.multiply(BigDecimal.valueOf(n - 1L));
-    int below = place.intValue();
-    double share = place.subtract(BigDecimal.valueOf(below)).doubleValue();
-    double low = values.doubles()[rows[below]];
-    double high = share == 0 ? low : values.doubles()[rows[below + 1]];
-    to.append(low == high ? low : low * (1 - share) + high * share);
+    return rows[best];
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.hydrion.module.table.plan.WindowCall.Neighbour;
 import io.hydrion.module.table.plan.WindowCall.Rank;
 import io.hydrion.module.table.plan.WindowCall.Running;
 import java.util.Arrays;
+import java.util.List;
 import java.util.stream.IntStream;
 
 /** Computes window functions over in-memory rows sorted by partition and then by order keys. */
@@ -173,8 +174,9 @@ final class WindowFunctions {
 
   private Vector aggregate(Running running, int argument) {
     Frame frame = running.frame();
-    Vector values =
-        running.call().argument() == null ? null : columns[argument + frame.arguments().size()];
+    List<Vector> values =
+        Arrays.asList(columns)
+            .subList(argument + frame.arguments().size(), argument + running.arguments().size());
     query.memory().take(8L * size);
     int[] starts = bounds(frame, false, argument);
     int[] ends = bounds(frame, true, argument);

@@ -1,7 +1,9 @@
 package io.hydrion.module.table.data;
 
+import io.hydrion.util.Bytes;
 import java.math.BigDecimal;
 import java.util.Arrays;
+import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +51,17 @@ public final class Casts {
    * Converts values of {@link Scratch#ROWS} rows at most; {@link #exists} must hold for the types.
    */
   public static Vector cast(Vector from, Type to, OnError onError, Scratch scratch) {
+    return cast(from, to, onError, false, scratch);
+  }
+
+  /** The same, but a text may also have one of the forms of {@link LenientText}. */
+  public static Vector parse(Vector from, Type to, OnError onError, Scratch scratch) {
+    boolean isParsed = from.type().equals(Type.TEXT) && to.storage() != Type.Storage.BYTES;
+    return cast(from, to, onError, isParsed, scratch);
+  }
+
+  private static Vector cast(
+      Vector from, Type to, OnError onError, boolean isLenient, Scratch scratch) {
     Type type = from.type();
     if (type.equals(to)) {
       return from;
@@ -75,7 +88,13 @@ public final class Casts {
     for (int i = 0; i < n; i++) {
       if (!nulls[i]) {
         try {
-          convert(from, i, to, longs, doubles, strings);
+          if (isLenient && longs != null) {
+            longs[i] = LenientText.parseLong(to, from.pool(), from.entry(i));
+          } else if (isLenient && doubles != null) {
+            doubles[i] = LenientText.parseDouble(to, from.pool(), from.entry(i));
+          } else {
+            convert(from, i, to, longs, doubles, strings);
+          }
           continue;
         } catch (TableException e) {
           if (onError == OnError.FAIL) {
@@ -148,9 +167,32 @@ public final class Casts {
     } else if (doubles != null) {
       doubles[row] = toDouble(from, row, to);
     } else if (strings != null) {
-      byte[] text = ValueText.format(from, row);
+      byte[] text =
+          from.type().isFloat()
+              ? Bytes.of(text(from.type(), from.doubles()[row]))
+              : ValueText.format(from, row);
       ValueText.append(strings, text, 0, text.length);
     }
+  }
+
+  /** As DuckDB writes it: Java would have an exponent from ten million on. */
+  private static String text(Type type, double value) {
+    if (!Double.isFinite(value)) {
+      return Double.isNaN(value) ? "nan" : value > 0 ? "inf" : "-inf";
+    }
+    String shortest = ValueText.format(type, value);
+    int at = shortest.indexOf('E');
+    if (at < 0) {
+      return shortest;
+    }
+    int exponent = Integer.parseInt(shortest.substring(at + 1));
+    if (exponent < -4 || exponent >= 16) {
+      String digits =
+          new BigDecimal(shortest.substring(0, at)).stripTrailingZeros().toPlainString();
+      return String.format(Locale.ROOT, "%se%+03d", digits, exponent);
+    }
+    BigDecimal number = new BigDecimal(shortest).stripTrailingZeros();
+    return number.setScale(Math.max(1, number.scale())).toPlainString();
   }
 
   private static double toDouble(Vector from, int row, Type to) {

@@ -31,7 +31,7 @@ public final class ValueText {
     }
   }
 
-  private static void checkLength(Type type, byte[] a, int off, int len) {
+  static void checkLength(Type type, byte[] a, int off, int len) {
     if (len > NUMBER_BYTES_MAX) {
       throw unreadable(a, off, len, type);
     }

@@ -3,6 +3,7 @@ package io.hydrion.module.table.encoding;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.Comparison;
 import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +37,12 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
   /** This segment, encoded as by {@link #encode(Vector, boolean)} if it is still open. */
   default Segment encoded(boolean needsDictionary) {
     return this instanceof OpenSegment open ? encode(open.values(), needsDictionary) : this;
+  }
+
+  /** Rows that all have one I64. */
+  static Segment repeated(long value, int size) {
+    return new LongSegment(
+        Type.I64, new Longs.Runs(new int[] {size}, new long[] {value}), new long[0], value, value);
   }
 
   /** Encodes all rows of a vector. */

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class Evaluator {
   /** A batch of texts up to this length takes only milliseconds. */
-  private static final int SHORT_TEXT = 1024;
+  static final int SHORT_TEXT = 1024;
 
   private final Type type;
 

@@ -39,8 +39,12 @@ final class EvaluatorCompiler {
       case IsNull isNull -> new NullTest(compile(isNull.value()));
       case In in -> InList.of(in);
       case Case choice -> new Choice(choice);
-      case Cast cast -> new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL);
+      case Cast cast ->
+          new Conversion(compile(cast.value()), cast.type(), Casts.OnError.FAIL, false);
       case Call call -> call(call);
+      case Expression.RowCall call ->
+          call.function()
+              .evaluator(call.arguments().stream().map(EvaluatorCompiler::compile).toList());
     };
   }
 
@@ -88,7 +92,8 @@ final class EvaluatorCompiler {
       case STRPOS -> new SearchCall(call.function(), call.type(), arguments);
       case REGEXP_MATCHES, REGEXP_FULL_MATCH, REGEXP_EXTRACT, REGEXP_REPLACE ->
           new RegexCall(call.function(), call.type(), arguments);
-      case TRY_CAST -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.NULL);
+      case TRY_CAST -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.NULL, true);
+      case PARSE -> new Conversion(arguments.getFirst(), call.type(), Casts.OnError.FAIL, true);
       case DATE_TRUNC ->
           new TimeTruncation(TimeTruncation.unit(call.arguments().getFirst()), arguments.getLast());
       case YEAR,
@@ -152,10 +157,12 @@ final class EvaluatorCompiler {
 
   private static final class Conversion extends Evaluator {
     private final Casts.OnError onError;
+    private final boolean isExplicit;
     private final Evaluator value;
 
-    Conversion(Evaluator value, Type type, Casts.OnError onError) {
+    Conversion(Evaluator value, Type type, Casts.OnError onError, boolean isExplicit) {
       super(type);
+      this.isExplicit = isExplicit;
       this.onError = onError;
       this.value = value;
     }
@@ -170,7 +177,9 @@ final class EvaluatorCompiler {
             .texts()
             .take(IntStream.range(0, batch.size()).mapToLong(row -> length(from, row)).sum());
       }
-      return Casts.cast(from, type(), onError, batch.scratch());
+      return isExplicit
+          ? Casts.parse(from, type(), onError, batch.scratch())
+          : Casts.cast(from, type(), onError, batch.scratch());
     }
   }
 

@@ -99,4 +99,12 @@ public sealed interface Expression {
 
   /** A function call. Each function's enum constant describes its arguments. */
   record Call(Function function, List<Expression> arguments, Type type) implements Expression {}
+
+  /** A call whose arguments have the types of the function's parameters. */
+  record RowCall(RowFunction function, List<Expression> arguments) implements Expression {
+    @Override
+    public Type type() {
+      return function.type();
+    }
+  }
 }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Parses scalar expressions in SQL syntax: {@code price * (1 - discount) > 10 AND name LIKE 'a%'}.
  * Supports arithmetic, comparisons, AND, OR, NOT, BETWEEN, IN, LIKE, IS NULL, CASE, CAST, and the
- * functions of {@link Function} and COALESCE by their names.
+ * functions of {@link Function} and {@link RowFunctions}, and COALESCE, by their names.
  */
 public final class ExpressionParser {
   /** The maximum nesting depth of parentheses, CASEs and signs. */
@@ -121,11 +121,15 @@ public final class ExpressionParser {
   }
 
   private Expression call(Function function, List<Expression> arguments) {
+    countOperation();
+    return Expressions.call(function, arguments);
+  }
+
+  private void countOperation() {
     if (++operations > OPERATIONS_MAX) {
       throw TableException.invalid(
           "an expression can't have more than %d operations", OPERATIONS_MAX);
     }
-    return Expressions.call(function, arguments);
   }
 
   private String next() {
@@ -330,17 +334,20 @@ public final class ExpressionParser {
       case "COALESCE" -> Expressions.coalesce(arguments());
       case "GREATEST" -> Expressions.greatest(arguments());
       case "LEAST" -> Expressions.least(arguments());
-      default -> call(function(word), arguments());
+      default -> namedCall(word);
     };
   }
 
-  private static Function function(String word) {
+  private Expression namedCall(String word) {
     for (var function : Function.values()) {
       if (function.name().equals(word)) {
-        return function;
+        return call(function, arguments());
       }
     }
-    throw TableException.invalid("there is no function %s", word);
+    countOperation();
+    return RowFunctions.find(word)
+        .orElseThrow(() -> TableException.invalid("there is no function %s", word))
+        .call(arguments());
   }
 
   private Expression choice() {
@@ -370,7 +377,7 @@ public final class ExpressionParser {
       type.append(next());
     }
     expect(")");
-    return Expressions.cast(
+    return Expressions.explicitCast(
         value,
         switch (type.toString().toUpperCase(Locale.ROOT)) {
           case "BOOLEAN" -> Type.BOOL;

@@ -10,6 +10,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Type.Kind;
 import io.hydrion.module.table.data.ValueText;
+import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.expression.Expression.And;
 import io.hydrion.module.table.expression.Expression.Branch;
 import io.hydrion.module.table.expression.Expression.Call;
@@ -240,12 +241,30 @@ public final class Expressions {
       throw TableException.invalid("%s can't be converted to %s", value.type(), type);
     }
     if (value instanceof Literal constant) {
-      ColumnBuilder one = new ColumnBuilder(value.type(), MemoryTracker.unlimited());
-      one.appendValue(constant.value());
       return new Literal(
-          type, Casts.cast(one.view(), type, Casts.OnError.FAIL, new Scratch()).get(0));
+          type, Casts.cast(vector(constant), type, Casts.OnError.FAIL, new Scratch()).get(0));
     }
     return new Cast(value, type);
+  }
+
+  /**
+   * A cast that the user wrote, which reads more forms of text. An implicit one must not: it would
+   * round the text in {@code id = '1.5'}.
+   */
+  public static Expression explicitCast(Expression value, Type type) {
+    if (!value.type().equals(Type.TEXT) || type.storage() == Type.Storage.BYTES) {
+      return cast(value, type);
+    }
+    return value instanceof Literal constant
+        ? new Literal(
+            type, Casts.parse(vector(constant), type, Casts.OnError.FAIL, new Scratch()).get(0))
+        : call(Function.PARSE, type, List.of(value));
+  }
+
+  private static Vector vector(Literal constant) {
+    ColumnBuilder one = new ColumnBuilder(constant.type(), MemoryTracker.unlimited());
+    one.appendValue(constant.value());
+    return one.view();
   }
 
   /** A cast that is NULL for the values that the type can't hold. */
@@ -285,7 +304,7 @@ public final class Expressions {
     throw TableException.invalid("%s and %s have no common type: CAST one of them", a, b);
   }
 
-  private static boolean isNullLiteral(Expression e) {
+  static boolean isNullLiteral(Expression e) {
     return e instanceof Literal literal && literal.value() == null;
   }
 
@@ -371,7 +390,7 @@ public final class Expressions {
               Type.TEXT);
       case REGEXP_REPLACE ->
           regex(function, Type.TEXT, a, Type.TEXT, Type.TEXT, Type.TEXT, Type.TEXT);
-      case TRY_CAST -> throw TableException.invalid("TRY_CAST is a function of SQL");
+      case TRY_CAST, PARSE -> throw TableException.invalid("%s is a function of SQL", function);
       case STRPOS -> call(function, Type.I64, texts(function, a, 2));
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE ->
           call(function, Type.BOOL, texts(function, a, 2));

@@ -61,6 +61,8 @@ public enum Function {
   REGEXP_REPLACE,
   /** A cast to the type of the call that is NULL where a cast would fail. */
   TRY_CAST,
+  /** A written cast of a text to the type of the call: see {@link Casts#parse}. */
+  PARSE,
   /** The 1-based position of the second string in the first, or 0. */
   STRPOS,
   /** Takes a string and what to look for in it, as do the following functions. */

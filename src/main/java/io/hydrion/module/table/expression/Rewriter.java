@@ -53,6 +53,8 @@ public final class Rewriter {
                   rewrite(choice.otherwise(), by));
           case Cast cast -> new Cast(rewrite(cast.value(), by), cast.type());
           case Call call -> new Call(call.function(), rewrite(call.arguments(), by), call.type());
+          case Expression.RowCall call ->
+              new Expression.RowCall(call.function(), rewrite(call.arguments(), by));
         });
   }
 
@@ -116,6 +118,8 @@ public final class Rewriter {
           boolean constant =
               (part instanceof Call call
                       && call.arguments().stream().allMatch(a -> a instanceof Literal))
+                  || (part instanceof Expression.RowCall row
+                      && row.arguments().stream().allMatch(a -> a instanceof Literal))
                   || (part instanceof Cast cast && cast.value() instanceof Literal)
                   || (part instanceof Compare compare
                       && compare.left() instanceof Literal

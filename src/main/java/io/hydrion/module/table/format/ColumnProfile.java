@@ -1,5 +1,6 @@
 package io.hydrion.module.table.format;
 
+import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** The types that hold all values of a CSV column so far without loss. */
 final class ColumnProfile {
   /** What other programs write for NULL. In a column of text, these are texts. */
-  private static final List<byte[]> NULL_MARKERS =
+  static final List<byte[]> NULL_MARKERS =
       Stream.of("NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", "\\N", "-", "?")
           .map(Bytes::of)
           .toList();
@@ -94,7 +95,7 @@ final class ColumnProfile {
   private void addDate(CsvScanner.Value value) {
     List<DatePattern> left = new ArrayList<>(2);
     for (DatePattern pattern : patterns) {
-      long micros = pattern.parse(value);
+      long micros = value.time(pattern);
       if (micros != DatePattern.INVALID) {
         left.add(pattern);
         hasTime = hasTime || micros % Times.DAY_MICROS != 0 || value.text().contains(":");

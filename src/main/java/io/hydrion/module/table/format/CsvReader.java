@@ -5,6 +5,7 @@ import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
@@ -12,8 +13,11 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Utf8;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -48,6 +52,9 @@ final class CsvReader implements TableFile {
 
   private @Nullable Inferred inferred;
 
+  /** The columns of the last reading. */
+  private List<Target> targets = List.of();
+
   /** What a pass over the whole file has shown. */
   private record Inferred(boolean hasHeader, List<ColumnProfile> columns) {}
 
@@ -77,6 +84,14 @@ final class CsvReader implements TableFile {
     }
     try (CsvScanner in = scan(delimiter)) {
       names = names(in);
+      // Without a header, the first record may be one of the short ones.
+      for (int i = 1;
+          Boolean.FALSE.equals(options.hasHeader()) && i < SAMPLE_RECORDS && in.next(true);
+          i++) {
+        while (names.size() < in.size()) {
+          names.add(numbered(names.size()));
+        }
+      }
     }
     if (names.size() == 1 && options.delimiter() == null) {
       refuseTitle();
@@ -172,13 +187,13 @@ final class CsvReader implements TableFile {
     return "column" + (column + 1);
   }
 
-  /** Goes to the next record, which must be as wide as the first. */
+  /** Goes to the next record, which may leave out fields at its end. */
   private boolean next(CsvScanner in) {
     boolean isThere = in.next(names.size() > 1);
-    if (isThere && in.size() != names.size()) {
+    if (isThere && in.size() > names.size()) {
       throw TableException.format(
           "line %d, column %d: the first line has %d fields, and this one %d",
-          in.line(0), Math.min(in.size(), names.size()) + 1, names.size(), in.size());
+          in.line(0), names.size() + 1, names.size(), in.size());
     }
     return isThere;
   }
@@ -314,7 +329,7 @@ final class CsvReader implements TableFile {
     }
     MemoryTracker held = MemoryTracker.of(memory);
     Rows rows = new Rows(schema, held);
-    List<Target> targets = new ArrayList<>();
+    targets = new ArrayList<>();
     for (int i = 0; i < names.size(); i++) {
       int column = hasHeader ? schema.indexOf(names.get(i)) : i;
       targets.add(new Target(i, schema.columns().get(column), rows.column(column)));
@@ -341,11 +356,31 @@ final class CsvReader implements TableFile {
     }
   }
 
+  @Override
+  public @Nullable String note(String nullOption) {
+    for (byte[] marker : ColumnProfile.NULL_MARKERS) {
+      List<Target> seen =
+          targets.stream().filter(target -> target.markers.contains(marker)).toList();
+      List<String> texts =
+          seen.stream().filter(Target::isText).map(target -> target.column.name()).toList();
+      if (!texts.isEmpty() && texts.size() < seen.size()) {
+        String word = Bytes.string(marker, 0, marker.length);
+        return "'%s' is NULL in the other columns, but stays a text in %s; the option %s %s makes it NULL in all"
+            .formatted(word, Printable.abbreviate(String.join(", ", texts), 200), nullOption, word);
+      }
+    }
+    return null;
+  }
+
   /** Where the values of a field go. */
   private final class Target {
     private final int field;
     private final Column column;
     private final ColumnBuilder to;
+
+    /** Those of {@link ColumnProfile#NULL_MARKERS} that the field has had. */
+    private final Set<byte[]> markers = Collections.newSetFromMap(new IdentityHashMap<>());
+
     private @Nullable DatePattern pattern;
 
     Target(int field, Column column, ColumnBuilder to) {
@@ -367,14 +402,18 @@ final class CsvReader implements TableFile {
       }
     }
 
+    boolean isText() {
+      return to.type().storage() == Type.Storage.BYTES;
+    }
+
     private void append(CsvScanner.Value raw) {
-      boolean isText = to.type().storage() == Type.Storage.BYTES;
-      CsvScanner.Value value = isText ? raw : raw.strip();
-      boolean isMarker =
-          !isText
-              && (value.length() == 0
-                  || (nulls.isEmpty() && ColumnProfile.nullMarker(value) != null));
-      if (isMarker || isNull(raw)) {
+      CsvScanner.Value value = isText() ? raw : raw.strip();
+      byte[] marker =
+          nulls.isEmpty() && !(isText() && raw.isQuoted()) ? ColumnProfile.nullMarker(value) : null;
+      if (marker != null) {
+        markers.add(marker);
+      }
+      if (isNull(raw) || (!isText() && (value.length() == 0 || marker != null))) {
         if (!column.nullable()) {
           throw TableException.value("the column can't be NULL");
         }
@@ -409,7 +448,7 @@ final class CsvReader implements TableFile {
         }
         pattern = profile.patterns().getFirst();
       }
-      return pattern.parse(value);
+      return value.time(pattern);
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.hydrion.module.table.format;
 
 import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.Bytes;
@@ -63,6 +64,11 @@ final class CsvScanner implements AutoCloseable {
     boolean is(byte[] other) {
       return length == other.length
           && Arrays.equals(bytes, start, start + length, other, 0, other.length);
+    }
+
+    /** See {@link DatePattern#parse}. */
+    long time(DatePattern pattern) {
+      return pattern.parse(bytes, start, length);
     }
 
     /** Its beginning, for an error. */
@@ -198,7 +204,7 @@ final class CsvScanner implements AutoCloseable {
 
   /** The line in which a field begins, counted from 1. */
   long line(int field) {
-    return lines[field];
+    return lines[Math.min(field, size - 1)];
   }
 
   /** How much of the file has been read. */
@@ -206,7 +212,11 @@ final class CsvScanner implements AutoCloseable {
     return position - (end - at);
   }
 
+  /** A field that the record leaves out is empty. */
   Value value(int field) {
+    if (field >= size) {
+      return new Value(text, 0, 0, false);
+    }
     int start = starts[field];
     if (doubledQuotes[field] == 0) {
       return new Value(text, start, lengths[field], quoted[field]);

@@ -7,6 +7,7 @@ import io.hydrion.module.table.RowGroup;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.DatePattern;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
@@ -100,7 +101,7 @@ public final class FieldRows {
     bytes += value.length();
     boolean isDate = type.equals(Type.DATE);
     long micros =
-        isDate || type.equals(Type.TIMESTAMP) ? DatePattern.ISO.parse(value) : DatePattern.INVALID;
+        isDate || type.equals(Type.TIMESTAMP) ? value.time(DatePattern.ISO) : DatePattern.INVALID;
     if (micros != DatePattern.INVALID && (!isDate || micros % Times.DAY_MICROS == 0)) {
       target.append(isDate ? micros / Times.DAY_MICROS : micros);
     } else {

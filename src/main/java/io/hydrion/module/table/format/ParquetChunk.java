@@ -12,6 +12,7 @@ import dev.hardwood.metadata.Encoding;
 import dev.hardwood.metadata.PhysicalType;
 import io.hydrion.module.table.data.ColumnBuilder;
 import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
@@ -23,6 +24,7 @@ import java.util.Arrays;
 import java.util.Objects;
 import java.util.logging.Level;
 import java.util.logging.Logger;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +48,7 @@ final class ParquetChunk implements RowAssembler.Values {
   private final MemoryTracker chunkMemory;
   private final MemoryTracker pageMemory;
   private final Runnable check;
+  private final Scratch scratch;
   private long position;
 
   /** The rows of the pages that have not been read. */
@@ -68,6 +71,7 @@ final class ParquetChunk implements RowAssembler.Values {
       ColumnChunk chunk,
       int rows,
       MemoryTracker memory,
+      Scratch scratch,
       Runnable check) {
     TableException.checkFormat(
         chunk.metaData().numValues() == rows && chunk.metaData().type() == column.physicalType(),
@@ -75,6 +79,7 @@ final class ParquetChunk implements RowAssembler.Values {
     this.source = source;
     this.column = column;
     this.check = check;
+    this.scratch = scratch;
     codec = chunk.metaData().codec();
     position = chunk.chunkStartOffset();
     rowsLeft = rows;
@@ -89,20 +94,35 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   private ColumnBuilder readRows(int n, ColumnBuilder to) throws IOException {
-    ParquetColumn.Converter converter = column.converter();
-    for (int i = 0; i < n; i++, nextRow++) {
+    for (int left = n; left > 0; ) {
       while (nextRow == pageRows) {
         readPage();
       }
-      if (levels != null && levels[nextRow] == 0) {
-        to.appendNull();
-      } else {
-        int entry = codes == null ? nextValue : codes[nextValue];
-        nextValue++;
-        converter.append(values, Objects.checkIndex(entry, values.size()), to);
-      }
+      int count = Math.min(Math.min(left, pageRows - nextRow), Scratch.ROWS);
+      Scratch.Mark mark = scratch.mark();
+      column.append(values, nextEntries(count), count, to, scratch);
+      scratch.release(mark);
+      left -= count;
     }
     return to;
+  }
+
+  /** For the next rows of the page, the positions of their values; -1 for NULL. */
+  private int[] nextEntries(int count) {
+    int[] entries = scratch.ints();
+    int size = values.size();
+    int next = nextValue;
+    for (int i = 0; i < count; i++) {
+      if (levels != null && levels[nextRow + i] == 0) {
+        entries[i] = -1;
+      } else {
+        entries[i] = Objects.checkIndex(codes == null ? next : codes[next], size);
+        next++;
+      }
+    }
+    nextValue = next;
+    nextRow += count;
+    return entries;
   }
 
   // ---- pages
@@ -227,17 +247,27 @@ final class ParquetChunk implements RowAssembler.Values {
   }
 
   private Vector plain(ByteBuffer data, int count, MemoryTracker memory) throws IOException {
-    require(count >= 0 && count <= 8L * data.remaining());
+    require(
+        count >= 0
+            && count <= 8L * data.remaining()
+            && (long) count * column.width() <= data.remaining());
     ColumnBuilder to = new ColumnBuilder(column.storedType(), memory);
-    for (int i = 0; i < count; i++) {
-      switch (column.physicalType()) {
-        case BOOLEAN -> to.append((data.get(data.position() + i / 8) >> (i % 8)) & 1L);
-        case INT32 -> to.append((long) data.getInt());
-        case INT64 -> to.append(data.getLong());
-        case FLOAT -> to.append((double) data.getFloat());
-        case DOUBLE -> to.append(data.getDouble());
-        case BYTE_ARRAY -> append(take(data, data.getInt()), to);
-        case INT96, FIXED_LEN_BYTE_ARRAY -> append(take(data, column.width()), to);
+    switch (column.physicalType()) {
+      case INT32 -> to.append(data.asIntBuffer(), 0, count);
+      case INT64 -> to.append(data.asLongBuffer(), 0, count);
+      case DOUBLE -> to.append(data.asDoubleBuffer(), 0, count);
+      case FLOAT -> IntStream.range(0, count).forEach(i -> to.append((double) data.getFloat()));
+      case BOOLEAN ->
+          IntStream.range(0, count)
+              .forEach(i -> to.append((data.get(data.position() + i / 8) >> (i % 8)) & 1L));
+      case BYTE_ARRAY, INT96, FIXED_LEN_BYTE_ARRAY -> {
+        boolean hasLengths = column.physicalType() == PhysicalType.BYTE_ARRAY;
+        for (int i = 0; i < count; i++) {
+          int length = hasLengths ? data.getInt() : column.width();
+          require(length >= 0 && length <= data.remaining());
+          to.append(data.array(), data.arrayOffset() + data.position(), length);
+          data.position(data.position() + length);
+        }
       }
     }
     return to.view();
@@ -256,7 +286,7 @@ final class ParquetChunk implements RowAssembler.Values {
       value.position(prefix).limit(value.capacity()).put(take(data, (int) lengths[i])).flip();
       total += value.limit();
       TableException.checkFormat(total <= Compression.BYTES_MAX, "a Parquet page exceeds 1 GiB");
-      append(value, to);
+      to.append(value.array(), 0, value.limit());
     }
     return to.view();
   }
@@ -302,10 +332,6 @@ final class ParquetChunk implements RowAssembler.Values {
     ByteBuffer part = data.slice(data.position(), length);
     data.position(data.position() + length);
     return part;
-  }
-
-  private static void append(ByteBuffer string, ColumnBuilder to) {
-    to.append(string.array(), string.arrayOffset(), string.limit());
   }
 
   private static void require(boolean isValid) throws IOException {

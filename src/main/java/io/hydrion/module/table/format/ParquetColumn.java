@@ -4,6 +4,7 @@ import dev.hardwood.metadata.LogicalType;
 import dev.hardwood.metadata.PhysicalType;
 import dev.hardwood.schema.ColumnSchema;
 import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
@@ -21,13 +22,19 @@ final class ParquetColumn {
   private static final int DECIMAL_BYTES_MAX = 32;
 
   /** Adds a stored value to a column of the table's type. */
-  interface Converter {
+  private interface Converter {
     void append(Vector stored, int row, ColumnBuilder to);
   }
 
-  private record Mapping(Type type, Converter converter, @Nullable WideNumbers wide) {
+  /**
+   * How stored values become those of a type.
+   *
+   * @param keepsValues whether the converter only checks that they are in range
+   */
+  private record Mapping(
+      Type type, Converter converter, @Nullable WideNumbers wide, boolean keepsValues) {
     Mapping(Type type, Converter converter) {
-      this(type, converter, null);
+      this(type, converter, null, false);
     }
   }
 
@@ -61,7 +68,9 @@ final class ParquetColumn {
               : asText(WideNumbers.UNSIGNED);
     } else if (logical instanceof LogicalType.DecimalType of && (stored.isInteger() || isBytes)) {
       WideNumbers wide = WideNumbers.ofDecimal(of.precision(), of.scale());
-      return wide == null ? decimal(Type.decimal(of.precision(), of.scale())) : asText(wide);
+      return wide == null
+          ? decimal(Type.decimal(of.precision(), of.scale()), !isBytes)
+          : asText(wide);
     } else if (logical instanceof LogicalType.DateType && stored.isInteger()) {
       return scaled(Type.DATE, 1, 1);
     } else if (logical instanceof LogicalType.TimestampType of && stored.isInteger()) {
@@ -99,7 +108,7 @@ final class ParquetColumn {
   }
 
   private static Mapping unchanged(Type type) {
-    return new Mapping(type, (from, row, to) -> to.append(from, row, 1));
+    return new Mapping(type, (from, row, to) -> to.append(from, row, 1), null, true);
   }
 
   private static Mapping asText(WideNumbers wide) {
@@ -114,7 +123,8 @@ final class ParquetColumn {
                   : from.pool().get(row),
               to);
         },
-        wide);
+        wide,
+        false);
   }
 
   private static Mapping scaled(Type type, long factor, long divisor) {
@@ -126,15 +136,17 @@ final class ParquetColumn {
           long value = Math.floorDiv(from.longs()[row], divisor);
           requireRange(value >= min && value <= max, type);
           to.append(value * factor);
-        });
+        },
+        null,
+        factor == divisor);
   }
 
-  private static Mapping decimal(Type type) {
+  private static Mapping decimal(Type type, boolean isInteger) {
     return new Mapping(
         type,
         (from, row, to) -> {
           long value;
-          if (from.type().isInteger()) {
+          if (isInteger) {
             value = from.longs()[row];
           } else {
             requireRange(from.pool().length(row) <= DECIMAL_BYTES_MAX, type);
@@ -144,7 +156,9 @@ final class ParquetColumn {
           }
           requireRange(type.holds(value), type);
           to.append(value);
-        });
+        },
+        null,
+        isInteger);
   }
 
   private static ByteBuffer bytes(Vector from, int row) {
@@ -181,8 +195,38 @@ final class ParquetColumn {
     return mapping.wide;
   }
 
-  Converter converter() {
-    return mapping.converter;
+  /**
+   * Adds a batch of stored values to a column. After a failure it has all before the wrong one.
+   *
+   * @param rows their positions; -1 for NULL
+   */
+  void append(Vector stored, int[] rows, int n, ColumnBuilder to, Scratch scratch) {
+    if (mapping.keepsValues) {
+      Vector batch = stored.gather(rows, n, isNullable(), scratch);
+      if (isInRange(batch)) {
+        to.append(batch);
+        return;
+      }
+    }
+    for (int i = 0; i < n; i++) {
+      if (rows[i] < 0) {
+        to.appendNull();
+      } else {
+        mapping.converter.append(stored, rows[i], to);
+      }
+    }
+  }
+
+  private boolean isInRange(Vector batch) {
+    long[] values = batch.longs();
+    long min = type().min();
+    long max = type().max();
+    for (int i = 0; i < Math.min(values.length, batch.size()); i++) {
+      if (values[i] < min || values[i] > max) {
+        return false;
+      }
+    }
+    return true;
   }
 
   boolean isNullable() {

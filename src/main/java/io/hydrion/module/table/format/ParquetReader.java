@@ -10,6 +10,7 @@ import dev.hardwood.schema.FileSchema;
 import io.hydrion.module.table.Rows;
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.TableException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -37,6 +38,7 @@ final class ParquetReader implements TableFile {
   private final FileMetaData metadata;
   private final List<ParquetColumn> columns;
   private final Schema schema;
+  private final Scratch scratch = new Scratch();
 
   /** A step of parsing. */
   interface Step<T> {
@@ -132,7 +134,7 @@ final class ParquetReader implements TableFile {
         .mapToObj(
             i ->
                 new ParquetChunk(
-                    source, columns.get(i), group.columns().get(i), size, pages, check))
+                    source, columns.get(i), group.columns().get(i), size, pages, scratch, check))
         .toList();
   }
 }

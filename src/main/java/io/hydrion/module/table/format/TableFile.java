@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.util.DeferredJars;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A file with the rows of a table. All methods throw {@link TableException} for a wrong one. */
 public interface TableFile {
@@ -19,6 +20,15 @@ public interface TableFile {
    * @param to receives up to a row group at a time, which is valid only during the call
    */
   void read(Schema schema, Consumer<Rows> to);
+
+  /**
+   * What a user should know about the rows that have been read; null if nothing.
+   *
+   * @param nullOption how the user spells the option for {@link LoadOptions#nulls}
+   */
+  default @Nullable String note(String nullOption) {
+    return null;
+  }
 
   /**
    * Opens a file.

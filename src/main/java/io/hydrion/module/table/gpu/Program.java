@@ -319,6 +319,7 @@ final class Program {
       case Case choice -> choose(choice, 0);
       case Cast cast -> cast(cast);
       case Call call -> call(call);
+      case Expression.RowCall call -> lookUp(call);
     };
   }
 
@@ -331,6 +332,7 @@ final class Program {
           case In in -> isText(in.value());
           case Cast cast -> isText(cast.value());
           case Call call -> call.arguments().stream().anyMatch(Program::isText);
+          case Expression.RowCall call -> call.arguments().stream().anyMatch(Program::isText);
           case Input input -> false;
           case Literal literal -> false;
           case And and -> false;

@@ -14,14 +14,16 @@ import org.jspecify.annotations.Nullable;
  * other functions are NULL.
  *
  * @param argument null for COUNT of rows
+ * @param second the other argument of a function that {@link Kind#takesPairs}, or null
  * @param distinct whether equal values count once
  * @param parameter the fraction of a percentile as an F64, the separator of STRING_AGG, or null
- * @param order the order of the values, for the functions with a parameter; a percentile's is by
- *     its argument
+ * @param order the order of the values, for the functions that {@link Kind#sorts}; that of a
+ *     percentile or MODE is by its argument
  */
 public record AggregateCall(
     Kind kind,
     @Nullable Expression argument,
+    @Nullable Expression second,
     boolean distinct,
     Expression.@Nullable Literal parameter,
     List<SortKey> order) {
@@ -41,9 +43,42 @@ public record AggregateCall(
     PERCENTILE_CONT,
     /** The first value with which the fraction is reached. */
     PERCENTILE_DISC,
+    /** The most frequent value; of several, the first in order. */
+    MODE,
     STRING_AGG,
     /** The value of the only row, even if it is NULL; more than one row is an error. */
-    SINGLE
+    SINGLE,
+    /** The first argument of a row with the smallest second one. */
+    ARG_MIN,
+    ARG_MAX,
+    /** Of two F64 values y and x, as are the rest. */
+    COVAR_SAMP,
+    COVAR_POP,
+    CORR,
+    REGR_SLOPE,
+    REGR_INTERCEPT,
+    REGR_R2;
+
+    /** Whether it has two arguments, and ignores the rows in which either is NULL. */
+    public boolean takesPairs() {
+      return this == ARG_MIN || this == ARG_MAX || isBivariate();
+    }
+
+    /** Whether it is a statistic of two numbers. */
+    public boolean isBivariate() {
+      return switch (this) {
+        case COVAR_SAMP, COVAR_POP, CORR, REGR_SLOPE, REGR_INTERCEPT, REGR_R2 -> true;
+        default -> false;
+      };
+    }
+
+    /** Whether it needs all values, in order. */
+    public boolean sorts() {
+      return this == PERCENTILE_CONT
+          || this == PERCENTILE_DISC
+          || this == MODE
+          || this == STRING_AGG;
+    }
   }
 
   public AggregateCall {
@@ -51,18 +86,33 @@ public record AggregateCall(
       throw TableException.invalid(
           "%s can't be computed of %s", kind, argument == null ? "rows" : argument.type());
     }
+    if (kind.takesPairs() && (second == null || distinct)) {
+      throw TableException.invalid("%s takes two arguments, without DISTINCT", kind);
+    }
+    if (kind.sorts() && kind != Kind.MODE && parameter == null) {
+      throw TableException.invalid("%s is a function of SQL", kind);
+    }
   }
 
   public AggregateCall(Kind kind, @Nullable Expression argument, boolean distinct) {
-    this(kind, argument, distinct, null, List.of());
+    this(kind, argument, null, distinct, null, List.of());
   }
 
   private static boolean isWrong(Kind kind, Type type) {
     return switch (kind) {
       case SUM, AVG -> !type.isNumber();
-      case VAR_SAMP, VAR_POP, PERCENTILE_CONT -> !type.equals(Type.F64);
+      case VAR_SAMP,
+          VAR_POP,
+          PERCENTILE_CONT,
+          COVAR_SAMP,
+          COVAR_POP,
+          CORR,
+          REGR_SLOPE,
+          REGR_INTERCEPT,
+          REGR_R2 ->
+          !type.equals(Type.F64);
       case STRING_AGG -> !type.equals(Type.TEXT);
-      case COUNT, MIN, MAX, SINGLE, PERCENTILE_DISC -> false;
+      case COUNT, MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, ARG_MIN, ARG_MAX -> false;
     };
   }
 
@@ -79,12 +129,21 @@ public record AggregateCall(
     List<SortKey> keys = order.stream().map(key -> key.map(by)).toList();
     return argument == null
         ? this
-        : new AggregateCall(kind, by.apply(argument), distinct, parameter, keys);
+        : new AggregateCall(
+            kind,
+            by.apply(argument),
+            second == null ? null : by.apply(second),
+            distinct,
+            parameter,
+            keys);
   }
 
-  /** What is evaluated for each row: the argument, if any, and then the keys of the order. */
+  /** What is evaluated for each row: the arguments, if any, and then the keys of the order. */
   public List<Expression> arguments() {
-    return Stream.concat(Stream.ofNullable(argument), order.stream().map(SortKey::value)).toList();
+    return Stream.concat(
+            Stream.concat(Stream.ofNullable(argument), Stream.ofNullable(second)),
+            order.stream().map(SortKey::value))
+        .toList();
   }
 
   /** The argument of a function that has one. */
@@ -99,8 +158,18 @@ public record AggregateCall(
     Type of = argument.type();
     return switch (kind) {
       case COUNT -> Type.I64;
-      case MIN, MAX, SINGLE, PERCENTILE_DISC, STRING_AGG -> of;
-      case AVG, VAR_SAMP, VAR_POP, PERCENTILE_CONT -> Type.F64;
+      case MIN, MAX, SINGLE, PERCENTILE_DISC, MODE, STRING_AGG, ARG_MIN, ARG_MAX -> of;
+      case AVG,
+          VAR_SAMP,
+          VAR_POP,
+          PERCENTILE_CONT,
+          COVAR_SAMP,
+          COVAR_POP,
+          CORR,
+          REGR_SLOPE,
+          REGR_INTERCEPT,
+          REGR_R2 ->
+          Type.F64;
       case SUM ->
           of.isInteger()
               ? Type.I64

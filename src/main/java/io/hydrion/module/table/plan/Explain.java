@@ -100,6 +100,7 @@ public final class Explain {
         + "("
         + (call.distinct() ? "DISTINCT " : "")
         + argument
+        + (call.second() == null ? "" : ", " + text(call.second(), fields))
         + (call.parameter() == null ? "" : ", " + text(call.parameter()))
         + (call.order().isEmpty() ? "" : " in order of " + order(call.order(), fields))
         + ")";
@@ -198,6 +199,8 @@ public final class Explain {
       }
       case Cast cast -> "CAST(" + text(cast.value(), fields) + " AS " + cast.type() + ")";
       case Call call -> call.function() + "(" + join(call.arguments(), ", ", fields) + ")";
+      case Expression.RowCall call ->
+          call.function().name() + "(" + join(call.arguments(), ", ", fields) + ")";
     };
   }
 

@@ -68,7 +68,7 @@ final class SqlChanges {
         IntStream.range(FIRST, FIRST + keys)
             .mapToObj(key -> TableArguments.tableName(request, key))
             .toList();
-    if (!names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
+    if (names.isEmpty() || !names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
       throw TableException.invalid("'%s' must be the first key, since it is changed", name);
     }
   }

@@ -25,6 +25,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -219,13 +220,18 @@ final class TableChanges {
    * Rows that have been read from a file.
    *
    * @param whole the new table; null when there is a part to append
+   * @param note see {@link TableFile#note}
    */
-  record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {
+  record Loaded(long rows, @Nullable Part part, @Nullable Built whole, @Nullable String note) {
     static Loaded of(Definition table, TableLog.Insertion insertion, boolean isWhole, Query query) {
       byte[] part = insertion.finish();
       return isWhole
-          ? new Loaded(insertion.rows(), null, Built.of(table, List.of(part), query::check))
-          : new Loaded(insertion.rows(), TableLog.decode(part, table.schema(), 0), null);
+          ? new Loaded(insertion.rows(), null, Built.of(table, List.of(part), query::check), null)
+          : new Loaded(insertion.rows(), TableLog.decode(part, table.schema(), 0), null, null);
+    }
+
+    Loaded withNote(@Nullable String text) {
+      return new Loaded(rows, part, whole, text);
     }
   }
 
@@ -261,7 +267,8 @@ final class TableChanges {
     options.checkTypes(columns);
     TableLog.Insertion insertion =
         TableLog.Insertion.of(query, rows -> file.read(columns, rows::add));
-    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query);
+    return Loaded.of(definition, insertion, old == null || arguments.replaces(), query)
+        .withNote(file.note("NULL"));
   }
 
   static void finishLoad(Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
@@ -283,7 +290,13 @@ final class TableChanges {
     } else {
       throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
     }
-    out.integer(loaded.rows);
+    if (loaded.note == null) {
+      out.integer(loaded.rows);
+    } else {
+      out.array(2);
+      out.integer(loaded.rows);
+      out.bulk(Bytes.utf8(loaded.note));
+    }
   }
 
   // ---- rows that are there

@@ -29,11 +29,9 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinders;
 import io.hydrion.protocol.spec.KeySpec;
 import io.hydrion.util.Bytes;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +42,7 @@ public final class TableCommands {
   /** They wait for a thread of their own, so a transaction or a script can't have them. */
   private static final int ALONE = NOSCRIPT | NO_MULTI;
 
-  private static final String KEYS = "numkeys key [key ...]";
+  private static final String KEYS = "numkeys [key [key ...]]";
 
   private static final String SQL = " statement [PARAMS count value [value ...]]";
 
@@ -189,14 +187,14 @@ public final class TableCommands {
             .complexity("O(1) a call, O(N) for a whole walk, N = keys")
             .summary("An internal command that returns some keys of a node as rows.")
             .run(refusing(cache::scan)),
-        querying("TABLE.SQL", -4, SQL)
+        querying("TABLE.SQL", -3, SQL)
             .event("table.sql")
             .complexity("by its statement")
             .summary("Queries or changes tables, as a statement in SQL says.")
             .keysBy(KeyFinders::sql)
             .flagsBy(TableCommands::flagsOfSql)
             .run(refusing(this::sql)),
-        row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
+        row("TABLE.SQL_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
             .keys(KeySpec.keyNum(1, "RO ACCESS"))
             .complexity("by its statement")
             .trait(CommandTrait.HAS_SIDE_EFFECTS)
@@ -311,7 +309,7 @@ public final class TableCommands {
   }
 
   private void query(Request request, RespWriter out, Parser parser) {
-    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     if (KeyFinders.hasInto(request)) {
       store(request, keys, parser);
     } else {
@@ -320,10 +318,13 @@ public final class TableCommands {
   }
 
   private void select(Request request, RespWriter out, Parser parser) {
-    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     boolean resp3 = out.isResp3();
     TableStages stages = parser.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys);
+    if (keys == 0 && stages.cursorRows() > 0) {
+      throw TableException.invalid("a cursor belongs to a key: name any table, or use INTO");
+    }
     if (isAnsweredAtOnce(inputs, stages, out)) {
       return;
     }
@@ -358,7 +359,7 @@ public final class TableCommands {
     Query query = tables.queryOnOneThread(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
     try {
       Map<String, Plan> scans = inputs.scans();
-      Plan plan = stages.planIfShort(Objects.requireNonNull(scans.get(inputs.first)), scans, query);
+      Plan plan = stages.planIfShort(scans, query);
       Result result = plan == null ? null : CpuEngine.executeFew(plan, query);
       if (result == null) {
         return false;
@@ -479,7 +480,7 @@ public final class TableCommands {
   }
 
   private void explain(Request request, RespWriter out) {
-    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    int keys = (int) TableArguments.number(request, 1, 0, request.argc() - 2);
     TableStages stages = TableStages.parse(request, 2 + keys);
     Inputs inputs = inputs(request, keys);
     plan(
@@ -498,20 +499,12 @@ public final class TableCommands {
     T of(Plan plan, Query query);
   }
 
-  /**
-   * The tables that a command names.
-   *
-   * @param first the key of the first one, whose rows go through the stages
-   */
-  private record Inputs(String first, Map<String, TableValue> tables) {
+  /** The tables that a command names, in the order of their keys. */
+  private record Inputs(Map<String, TableValue> tables) {
     Map<String, Plan> scans() {
-      Map<String, Plan> scans = new HashMap<>();
+      Map<String, Plan> scans = new LinkedHashMap<>();
       tables.forEach((key, stored) -> scans.put(key, new Plan.Scan(key, stored.version())));
       return scans;
-    }
-
-    Plan plan(TableStages stages, Map<String, Plan> scans, Query query) {
-      return stages.plan(Objects.requireNonNull(scans.get(first)), scans, query);
     }
   }
 
@@ -521,7 +514,7 @@ public final class TableCommands {
       TableValue stored = TableAccess.read(request, i);
       tables.put(TableArguments.tableName(request, i), stored);
     }
-    return new Inputs(TableArguments.tableName(request, 2), tables);
+    return new Inputs(tables);
   }
 
   /** Finishes a command with what is made of its stages. */
@@ -534,10 +527,6 @@ public final class TableCommands {
     long millisMax = request.settings().get(TableModule.TABLE_QUERY_TIMEOUT_MAX);
     Query query = tables.query(Math.min(stages.timeoutMillis(), millisMax));
     TableAccess.await(
-        tables,
-        request,
-        query,
-        () -> answer.of(inputs.plan(stages, inputs.scans(), query), query),
-        finish);
+        tables, request, query, () -> answer.of(stages.plan(inputs.scans(), query), query), finish);
   }
 }

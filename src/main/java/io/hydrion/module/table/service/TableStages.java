@@ -154,10 +154,17 @@ final class TableStages {
   /**
    * What the stages make of the first table.
    *
-   * @param tables scans by their keys
+   * @param tables scans by their keys, in order
    */
-  Plan plan(Plan table, Map<String, Plan> tables, Query query) {
-    return apply(first == null ? table : first.plan(scans(tables), query), tables);
+  Plan plan(Map<String, Plan> tables, Query query) {
+    return apply(first == null ? firstTable(tables) : first.plan(scans(tables), query), tables);
+  }
+
+  private static Plan firstTable(Map<String, Plan> tables) {
+    if (tables.isEmpty()) {
+      throw TableException.invalid("only a statement of SQL can do without a table");
+    }
+    return tables.values().iterator().next();
   }
 
   private Plan apply(Plan input, Map<String, Plan> tables) {
@@ -173,13 +180,13 @@ final class TableStages {
   }
 
   /** As {@link #plan}; null unless that takes only microseconds. */
-  @Nullable Plan planIfShort(Plan table, Map<String, Plan> tables, Query query) {
+  @Nullable Plan planIfShort(Map<String, Plan> tables, Query query) {
     if (stages.size() > SHORT_STAGES || request.byteCount() > SHORT_BYTES) {
       return null;
     }
     Plan input =
         first == null
-            ? table
+            ? firstTable(tables)
             : Sql.planIfShort(first.text, scans(tables), first.parameters, query.now());
     return input == null ? null : apply(input, tables);
   }

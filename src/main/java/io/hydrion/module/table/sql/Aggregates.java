@@ -27,7 +27,7 @@ import org.apache.calcite.util.Optionality;
 
 /** The aggregate functions that we declare to Calcite, and the translation of all of them. */
 final class Aggregates {
-  /** Ends the name of a percentile that counts from the largest value. */
+  /** Ends the name of a percentile or MODE that counts from the largest value. */
   static final String DESCENDING = " DESC";
 
   /** Ends the name of a function over a frame: Calcite does not see that one may be empty. */
@@ -47,6 +47,22 @@ final class Aggregates {
           statistic("STDDEV_SAMP", Kind.VAR_SAMP),
           statistic("STDDEV_POP", Kind.VAR_POP),
           statistic("MEDIAN", Kind.PERCENTILE_CONT),
+          bivariate(Kind.COVAR_SAMP),
+          bivariate(Kind.COVAR_POP),
+          bivariate(Kind.CORR),
+          bivariate(Kind.REGR_SLOPE),
+          bivariate(Kind.REGR_INTERCEPT),
+          bivariate(Kind.REGR_R2),
+          best("ARG_MIN", Kind.ARG_MIN),
+          best("ARGMIN", Kind.ARG_MIN),
+          best("MIN_BY", Kind.ARG_MIN),
+          best("ARG_MAX", Kind.ARG_MAX),
+          best("ARGMAX", Kind.ARG_MAX),
+          best("MAX_BY", Kind.ARG_MAX),
+          new Own("MODE", Kind.MODE, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("MODE" + DESCENDING, Kind.MODE, ReturnTypes.ARG0, OperandTypes.ANY),
+          new Own("COUNT_IF", Kind.SUM, ReturnTypes.BIGINT, OperandTypes.BOOLEAN),
+          new Own("COUNTIF", Kind.SUM, ReturnTypes.BIGINT, OperandTypes.BOOLEAN),
           statistic("AVG" + OF_FRAME, Kind.AVG),
           new Own("SUM" + OF_FRAME, Kind.SUM, ReturnTypes.AGG_SUM, OperandTypes.NUMERIC),
           new Own("MIN" + OF_FRAME, Kind.MIN, ReturnTypes.ARG0, OperandTypes.ANY),
@@ -55,6 +71,7 @@ final class Aggregates {
           new Own("BOOL_OR" + OF_FRAME, Kind.MAX, ReturnTypes.ARG0, OperandTypes.BOOLEAN),
           continuous("QUANTILE_CONT"),
           continuous("QUANTILE_CONT" + DESCENDING),
+          discrete("QUANTILE"),
           discrete("QUANTILE_DISC"),
           discrete("QUANTILE_DISC" + DESCENDING),
           new Own("STRING_AGG", Kind.STRING_AGG, ReturnTypes.VARCHAR, ANY_AND_SEPARATOR),
@@ -89,6 +106,19 @@ final class Aggregates {
     return new Own(name, kind, ReturnTypes.DOUBLE, OperandTypes.NUMERIC);
   }
 
+  private static Own bivariate(Kind kind) {
+    return new Own(kind.name(), kind, ReturnTypes.DOUBLE, OperandTypes.NUMERIC_NUMERIC);
+  }
+
+  private static Own best(String name, Kind kind) {
+    return new Own(name, kind, ReturnTypes.ARG0, OperandTypes.ANY_ANY);
+  }
+
+  /** Whether the second argument of a function is a value of each row, and no constant. */
+  static boolean takesPairs(SqlOperator function) {
+    return function instanceof Own own && own.ours.takesPairs();
+  }
+
   private static Own continuous(String name) {
     return new Own(name, Kind.PERCENTILE_CONT, ReturnTypes.DOUBLE, OperandTypes.NUMERIC_NUMERIC);
   }
@@ -118,7 +148,7 @@ final class Aggregates {
               second == null ? Expressions.literal(",") : constant(second, Type.TEXT, input);
           default -> null;
         };
-    if (parameter == null && (second != null || !order.isEmpty())) {
+    if (parameter == null && ((second != null && !kind.takesPairs()) || !order.isEmpty())) {
       throw Scalars.unsupported(function.getName() + " with several arguments or an order");
     }
     if (a.isEmpty()) {
@@ -129,11 +159,17 @@ final class Aggregates {
         switch (kind) {
           case VAR_SAMP, VAR_POP, PERCENTILE_CONT -> Type.F64;
           case STRING_AGG -> Type.TEXT;
-          default -> argument.type();
+          case SUM -> argument.type().equals(Type.BOOL) ? Type.I64 : argument.type();
+          default -> kind.isBivariate() ? Type.F64 : argument.type();
         };
     List<SortKey> keys =
         function.getName().endsWith(DESCENDING) ? List.of(SortKey.descending(argument)) : order;
-    return new AggregateCall(kind, Expressions.cast(argument, type), distinct, parameter, keys);
+    Expression paired =
+        second == null || !kind.takesPairs()
+            ? null
+            : kind.isBivariate() ? Expressions.cast(second, Type.F64) : second;
+    return new AggregateCall(
+        kind, Expressions.cast(argument, type), paired, distinct, parameter, keys);
   }
 
   private static Kind kind(SqlOperator function) {

@@ -285,11 +285,11 @@ final class ChangeParser {
     return isQuoted(next(), '"') ? unquoted(name) : name;
   }
 
-  private static boolean isQuoted(String token, char quote) {
+  static boolean isQuoted(String token, char quote) {
     return token.length() > 1 && token.charAt(0) == quote;
   }
 
-  private static String unquoted(String token) {
+  static String unquoted(String token) {
     String quote = token.substring(0, 1);
     return token.substring(1, token.length() - 1).replace(quote + quote, quote);
   }

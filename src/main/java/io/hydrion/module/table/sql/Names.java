@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /** What the names in one SELECT refer to, where Calcite's rules differ from those of DuckDB. */
 final class Names {
-  private static final Set<SqlKind> DIRECTIONS =
+  static final Set<SqlKind> DIRECTIONS =
       Set.of(SqlKind.DESCENDING, SqlKind.NULLS_FIRST, SqlKind.NULLS_LAST);
   private static final Set<SqlKind> GROUPINGS =
       Set.of(SqlKind.ROLLUP, SqlKind.CUBE, SqlKind.GROUPING_SETS, SqlKind.ROW);
@@ -197,7 +197,7 @@ final class Names {
   }
 
   /** A subquery has none. */
-  private static Stream<SqlNode> parts(@Nullable SqlNode node) {
+  static Stream<SqlNode> parts(@Nullable SqlNode node) {
     List<SqlNode> parts =
         node instanceof SqlCall call && !call.isA(SqlKind.QUERY)
             ? call.getOperandList()

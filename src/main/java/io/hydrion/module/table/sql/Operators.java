@@ -65,20 +65,24 @@ final class Operators implements SqlOperatorTable {
   static final SqlOperator CAST =
       SqlBasicFunction.create("$CAST", ReturnTypes.ARG0, OperandTypes.ANY);
 
-  private static final SqlReturnTypeInference REMAINDER_TYPE =
+  /** The same for a cast of a text that the user wrote: see {@link Expressions#explicitCast}. */
+  static final SqlOperator PARSE =
+      SqlBasicFunction.create("$PARSE", ReturnTypes.ARG0, OperandTypes.ANY);
+
+  static final SqlReturnTypeInference REMAINDER_TYPE =
       ReturnTypes.LEAST_RESTRICTIVE.andThen(SqlTypeTransforms.FORCE_NULLABLE);
 
   /** Gives an F64 even for integers, and NULL for a divisor of zero. */
-  private static final SqlOperator DIVIDE =
+  static final SqlOperator DIVIDE =
       division(
           "/",
           ReturnTypes.ARG0_INTERVAL
               .orElse(ReturnTypes.DOUBLE)
               .andThen(SqlTypeTransforms.FORCE_NULLABLE));
 
-  private static final SqlOperator REMAINDER = division("%", REMAINDER_TYPE);
+  static final SqlOperator REMAINDER = division("%", REMAINDER_TYPE);
 
-  private static final SqlOperator DATE_TRUNC =
+  static final SqlOperator DATE_TRUNC =
       SqlBasicFunction.create(
           "DATE_TRUNC",
           ReturnTypes.TIMESTAMP_NULLABLE,
@@ -105,6 +109,10 @@ final class Operators implements SqlOperatorTable {
                   .or(OperandTypes.family(SqlTypeFamily.DATETIME, SqlTypeFamily.NUMERIC)))
           .withOperandTypeInference(parameters(List.of(TIMESTAMP, TIMESTAMP)));
 
+  /** Takes a width in microseconds, and a time. */
+  static final SqlOperator TIME_BUCKET =
+      function("$TIME_BUCKET", ReturnTypes.ARG1, 2, BIGINT, TIMESTAMP);
+
   /** Takes a value, and a NULL of the target type. */
   static final SqlOperator TRY_CAST =
       SqlBasicFunction.create(
@@ -113,74 +121,39 @@ final class Operators implements SqlOperatorTable {
           OperandTypes.ANY_ANY);
 
   /** The functions whose times may be written as strings. */
-  private static final Pattern DIFFERENCE = Pattern.compile("(?i)DATE_?DIFF|TIMESTAMPDIFF");
+  private static final Pattern DIFFERENCE =
+      Pattern.compile("(?i)DATE_?DIFF|DATE_SUB|TIMESTAMPDIFF");
 
   /** That of a DECIMAL without digits, as in DuckDB. Calcite would round to integers. */
   private static final int DEFAULT_SCALE = 3;
 
+  /** Those that are not among {@link Functions} or {@link Aggregates}. */
   private static final List<SqlOperator> OWN =
       List.of(
-          DIVIDE,
-          REMAINDER,
-          SqlBasicFunction.create("MOD", REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
-              .withOperandTypeInference(InferTypes.FIRST_KNOWN),
-          DATE_TRUNC,
-          TIMESTAMPADD,
-          TIMESTAMPDIFF,
-          difference("DATE_DIFF"),
-          difference("DATEDIFF"),
-          DATE_PART,
-          EPOCH_OF_MINUS,
           TRY_CAST,
           function("NOW", ReturnTypes.TIMESTAMP, 0),
-          function("DATE", ReturnTypes.DATE, 1, TIMESTAMP),
-          function("DAY", ReturnTypes.BIGINT, 1, TIMESTAMP),
-          function("LAST_DAY", ReturnTypes.DATE, 1, TIMESTAMP),
-          function("LTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
-          function("RTRIM", ReturnTypes.VARCHAR, 1, VARCHAR, VARCHAR),
-          function("STRLEN", ReturnTypes.BIGINT, 1, VARCHAR),
-          function("STRPOS", ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR),
-          function("CONTAINS", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR),
-          function("SPLIT_PART", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, BIGINT),
-          function("REGEXP_MATCHES", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
-          function("REGEXP_LIKE", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
-          function("REGEXP_FULL_MATCH", ReturnTypes.BOOLEAN, 2, VARCHAR, VARCHAR, VARCHAR),
-          function("REGEXP_EXTRACT", ReturnTypes.VARCHAR, 2, VARCHAR, VARCHAR, BIGINT, VARCHAR),
-          function("REGEXP_REPLACE", ReturnTypes.VARCHAR, 3, VARCHAR, VARCHAR, VARCHAR, VARCHAR),
+          function("TODAY", ReturnTypes.DATE, 0),
           edge(SqlKind.FIRST_VALUE),
           edge(SqlKind.LAST_VALUE),
           nth(),
           neighbour(SqlKind.LAG),
           neighbour(SqlKind.LEAD),
-          SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
-          extreme("GREATEST"),
-          extreme("LEAST"),
-          SqlBasicFunction.create(
-              "LEFT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
-          SqlBasicFunction.create(
-              "RIGHT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
           SqlLibraryOperators.BOOL_AND,
           SqlLibraryOperators.BOOL_OR,
-          SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL,
-          SqlLibraryOperators.ENDS_WITH,
           SqlLibraryOperators.ILIKE,
-          SqlLibraryOperators.LENGTH,
-          SqlLibraryOperators.NOT_ILIKE,
-          SqlLibraryOperators.STARTS_WITH,
-          SqlBasicFunction.create(
-              "SUBSTR",
-              ReturnTypes.VARCHAR_NULLABLE,
-              OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER));
+          SqlLibraryOperators.NOT_ILIKE);
 
   /** A function that is NULL when an argument is. Those after the required ones may be left out. */
-  private static SqlOperator function(
+  static SqlOperator function(
       String name, SqlReturnTypeInference type, int required, SqlTypeName... operands) {
     List<SqlTypeFamily> families = new ArrayList<>();
     for (SqlTypeName operand : operands) {
       families.add(
           operand == VARCHAR
               ? SqlTypeFamily.CHARACTER
-              : operand == BIGINT ? SqlTypeFamily.NUMERIC : SqlTypeFamily.DATETIME);
+              : operand == BIGINT || operand == SqlTypeName.DOUBLE
+                  ? SqlTypeFamily.NUMERIC
+                  : SqlTypeFamily.DATETIME);
     }
     return SqlBasicFunction.create(
             name,
@@ -198,7 +171,7 @@ final class Operators implements SqlOperatorTable {
     };
   }
 
-  private static SqlOperator difference(String name) {
+  static SqlOperator difference(String name) {
     return function(name, ReturnTypes.BIGINT, 3, VARCHAR, TIMESTAMP, TIMESTAMP);
   }
 
@@ -270,11 +243,6 @@ final class Operators implements SqlOperatorTable {
     };
   }
 
-  private static SqlOperator extreme(String name) {
-    return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
-        .withOperandTypeInference(InferTypes.FIRST_KNOWN);
-  }
-
   private static SqlOperator division(String name, SqlReturnTypeInference type) {
     int precedence = SqlStdOperatorTable.DIVIDE.getLeftPrec();
     return new SqlBinaryOperator(
@@ -309,7 +277,9 @@ final class Operators implements SqlOperatorTable {
   }
 
   private static Stream<SqlOperator> own() {
-    return Stream.concat(OWN.stream(), Aggregates.OWN.stream());
+    return Stream.of(
+            OWN.stream(), Functions.operators(), Aggregates.OWN.stream(), Series.OPERATORS.stream())
+        .flatMap(some -> some);
   }
 
   /**
@@ -435,6 +405,7 @@ final class Operators implements SqlOperatorTable {
         context
             .getTypeFactory()
             .createTypeWithNullability(to, to.isNullable() || value.getType().isNullable());
-    return context.getRexBuilder().makeCall(type, CAST, List.of(value));
+    boolean parses = isWritten && SqlTypeUtil.isCharacter(from);
+    return context.getRexBuilder().makeCall(type, parses ? PARSE : CAST, List.of(value));
   }
 }

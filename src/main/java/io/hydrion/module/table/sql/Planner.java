@@ -2,9 +2,11 @@ package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.plan.Field;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import java.io.StringReader;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -37,6 +39,7 @@ import org.apache.calcite.rel.RelNode;
 import org.apache.calcite.rel.RelRoot;
 import org.apache.calcite.rel.core.Intersect;
 import org.apache.calcite.rel.core.RelFactories;
+import org.apache.calcite.rel.core.TableFunctionScan;
 import org.apache.calcite.rel.metadata.RelMetadataQuery;
 import org.apache.calcite.rel.rules.CoreRules;
 import org.apache.calcite.rel.type.RelDataType;
@@ -49,6 +52,7 @@ import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
+import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
 import org.apache.calcite.sql.parser.SqlParseException;
 import org.apache.calcite.sql.parser.SqlParser;
@@ -248,37 +252,32 @@ final class Planner {
     }
   }
 
-  /**
-   * Rejects text nested too deeply for the parser. Its own lexer skips quotes and comments.
-   *
-   * @return the number of placeholders, which Calcite counts only after it has repeated some
-   */
-  private static int scan(String text) {
+  /** The tokens of a text, and its end. Rejects one that is nested too deeply for the parser. */
+  private static List<Token> scan(String text) {
     SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
     lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
     int brackets = 0;
     int cases = 0;
-    int placeholders = 0;
+    List<Token> tokens = new ArrayList<>();
     try {
-      for (Token token = lexer.getNextToken();
-          token.kind != SqlBabelParserImpl.EOF;
-          token = lexer.getNextToken()) {
-        switch (token.kind) {
+      do {
+        tokens.add(lexer.getNextToken());
+        switch (tokens.getLast().kind) {
           case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> brackets++;
           case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> brackets--;
           case SqlBabelParserImpl.CASE -> cases++;
           case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
-          case SqlBabelParserImpl.HOOK -> placeholders++;
+
           default -> {}
         }
         if (brackets + cases > BRACKETS_MAX) {
           throw tooDeep();
         }
-      }
+      } while (tokens.getLast().kind != SqlBabelParserImpl.EOF);
     } catch (TokenMgrError e) {
       throw TableException.invalid("%s", String.valueOf(e.getMessage()));
     }
-    return placeholders;
+    return tokens;
   }
 
   /**
@@ -286,7 +285,7 @@ final class Planner {
    *
    * @return how many nodes it has once Calcite has expanded the calls that repeat their operands
    */
-  private static int adapt(@Nullable SqlNode node, int depth) {
+  private static int adapt(@Nullable SqlNode node, int depth, ColumnNames names) {
     if (depth > DEPTH_MAX) {
       throw tooDeep();
     }
@@ -294,6 +293,10 @@ final class Planner {
       Operators.adapt(call);
     }
     if (node != null) {
+      Shorthands.distinctOn(node);
+      if (node instanceof SqlSelect select) {
+        names.name(select);
+      }
       SupportedSyntax.check(node);
       Rewrites.partsOf(node);
     }
@@ -308,7 +311,7 @@ final class Planner {
             : DOUBLED.matcher(name).matches() ? parts.size() : 0;
     int size = 1;
     for (int i = 0; i < parts.size(); i++) {
-      size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1);
+      size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1, names);
       if (size > NODES_MAX) {
         throw TableException.invalid("the statement is too complex");
       }
@@ -404,12 +407,15 @@ final class Planner {
 
   private static Sql.Statement prepare(String text, Map<String, Scan> tables, Runnable check)
       throws SqlParseException {
-    int parameters = scan(text);
+    List<Token> tokens = scan(text);
+    // Calcite counts the placeholders only after it has repeated some.
+    int parameters =
+        (int) tokens.stream().filter(token -> token.kind == SqlBabelParserImpl.HOOK).count();
     SqlNode parsed = parse(text);
     if (!parsed.isA(SqlKind.QUERY)) {
       throw TableException.invalid("only queries can be run, not %s", parsed.getKind());
     }
-    adapt(parsed, 0);
+    adapt(parsed, 0, new ColumnNames(tokens));
     parsed.accept(new Groupings());
     SqlTypes types = new SqlTypes(check);
     CalciteSchema schema = CalciteSchema.createRootSchema(false, false);
@@ -423,7 +429,8 @@ final class Planner {
     cluster.setMetadataQuerySupplier(Metadata::new);
     Converter converter = new Converter(validator, catalog, cluster, CONVERTER);
     RelRoot root = converter.convertQuery(valid, false, true);
-    RelNode plan = run(planner, Subqueries.normalize(root.project()));
+    RelNode selected = root.project();
+    RelNode plan = run(planner, Subqueries.normalize(selected));
     RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);
     plan =
         Subqueries.areSimple(plan)
@@ -433,7 +440,8 @@ final class Planner {
     plan = run(planner(JOINS), plan);
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();
-    return Planned.of(plan, parameters, cluster.getRexBuilder());
+    return Planned.of(
+        plan, selected.getRowType().getFieldNames(), parameters, cluster.getRexBuilder());
   }
 
   private static HepPlanner planner(HepProgram program) {
@@ -450,22 +458,25 @@ final class Planner {
   /**
    * A statement as planned by Calcite.
    *
+   * @param names those of its columns, which the plan loses with a projection that only renames
    * @param wanted how many parameters it has
    */
-  private record Planned(RelNode plan, int wanted, RexBuilder builder, boolean isShort)
+  private record Planned(
+      RelNode plan, List<String> names, int wanted, RexBuilder builder, boolean isShort)
       implements Sql.Statement {
     /** A short statement with this many operations takes a few microseconds to translate. */
     private static final int SHORT = 8;
 
-    static Planned of(RelNode plan, int wanted, RexBuilder builder) {
+    static Planned of(RelNode plan, List<String> names, int wanted, RexBuilder builder) {
       int operations = 1;
       RelNode last = plan;
       while (last.getInputs().size() == 1) {
         last = last.getInput(0);
         operations++;
       }
-      boolean isShort = operations <= SHORT && last.getInputs().isEmpty();
-      return new Planned(plan, wanted, builder, isShort);
+      boolean isShort =
+          operations <= SHORT && last.getInputs().isEmpty() && !(last instanceof TableFunctionScan);
+      return new Planned(plan, names, wanted, builder, isShort);
     }
 
     @Override
@@ -474,8 +485,12 @@ final class Planner {
         throw TableException.invalid(
             "the statement has %d parameters, not %d", wanted, parameters.size());
       }
-      return new Relations(new HashMap<>(tables), new Scalars(builder, parameters, now))
-          .translate(plan);
+      Plan rows =
+          new Relations(new HashMap<>(tables), new Scalars(builder, parameters, now))
+              .translate(plan);
+      return rows.fields().stream().map(Field::name).toList().equals(names)
+          ? rows
+          : new Plan.Project(rows, rows.columns(), names);
     }
   }
 }

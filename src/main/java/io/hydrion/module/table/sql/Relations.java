@@ -33,12 +33,15 @@ import org.apache.calcite.rel.core.Aggregate;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Join;
 import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.core.RepeatUnion;
 import org.apache.calcite.rel.core.SetOp;
 import org.apache.calcite.rel.core.Sort;
+import org.apache.calcite.rel.core.TableFunctionScan;
 import org.apache.calcite.rel.core.TableScan;
 import org.apache.calcite.rel.core.Union;
 import org.apache.calcite.rel.core.Values;
 import org.apache.calcite.rel.core.Window;
+import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
@@ -61,6 +64,7 @@ final class Relations {
 
   private final Map<String, Plan> tables;
   private final Scalars scalars;
+  private final Series series = new Series();
   private int depth;
 
   Relations(Map<String, Plan> tables, Scalars scalars) {
@@ -93,6 +97,8 @@ final class Relations {
       case SetOp other when other.all -> exceptOrIntersectAll(other);
       case Values values -> values(values);
       case Window window -> window(window);
+      case RepeatUnion unused -> throw Scalars.unsupported("WITH RECURSIVE");
+      case TableFunctionScan scan -> series((RexCall) scan.getCall());
       default -> throw Scalars.unsupported(node.getRelTypeName());
     };
   }
@@ -220,7 +226,9 @@ final class Relations {
       boolean isEmpty = aggregate.getInput() instanceof Values values && values.tuples.isEmpty();
       AggregateCall ours =
           call(
-              isEmpty && call.getArgList().size() > 1
+              isEmpty
+                      && call.getArgList().size() > 1
+                      && !Aggregates.takesPairs(call.getAggregation())
                   ? call.withArgList(call.getArgList().subList(0, 1))
                       .withCollation(RelCollations.EMPTY)
                   : call,
@@ -492,6 +500,12 @@ final class Relations {
       converted.add(new Plan.Project(input, columns, operation.getRowType().getFieldNames()));
     }
     return converted;
+  }
+
+  private Plan series(RexCall call) {
+    List<Expression> a = new ArrayList<>();
+    call.getOperands().forEach(operand -> a.add(scalars.translate(operand, List.of())));
+    return series.of(call.getOperator(), a);
   }
 
   /** Constant rows are a table of their own. */

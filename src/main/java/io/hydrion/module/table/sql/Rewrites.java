@@ -17,6 +17,7 @@ import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
 import org.apache.calcite.sql.SqlUnknownLiteral;
 import org.apache.calcite.sql.SqlUtil;
+import org.apache.calcite.sql.fun.SqlCase;
 import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.parser.SqlParserPos;
 import org.jspecify.annotations.Nullable;
@@ -91,7 +92,16 @@ final class Rewrites {
                   && Operators.unit(unit).equals("EPOCH")
               ? epoch(call.operand(1), position)
               : null;
-      case OTHER_FUNCTION -> isEpochOfInterval(call) ? epoch(call.operand(1), position) : null;
+      case OTHER_FUNCTION -> function(call, parent);
+      case AS -> // The alias of a series also names its column.
+          call.operandCount() == 2 && call.operand(0).getKind() == SqlKind.COLLECTION_TABLE
+              ? call.getOperator()
+                  .createCall(
+                      position,
+                      call.operand(0),
+                      call.operand(1),
+                      SqlNode.clone(call.<SqlNode>operand(1)))
+              : null;
       case SAFE_CAST -> {
         SupportedSyntax.checkCast(call);
         SqlNode type =
@@ -99,10 +109,43 @@ final class Rewrites {
                 position, SqlLiteral.createNull(position), call.operand(1));
         yield Operators.TRY_CAST.createCall(position, call.operand(0), type);
       }
-      case WITHIN_GROUP -> percentile(call);
-      case STRING_AGG -> stringAgg(call);
+      case WITHIN_GROUP -> orderedSet(call);
+      case STRING_AGG, GROUP_CONCAT -> stringAgg(call);
       default -> null;
     };
+  }
+
+  /** The functions that are other spellings of syntax, and those that take intervals. */
+  private static @Nullable SqlNode function(SqlBasicCall call, SqlNode parent) {
+    SqlParserPos position = call.getParserPosition();
+    List<SqlNode> a = call.getOperandList();
+    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    if (call.getFunctionQuantifier() != null) {
+      return null;
+    }
+    return switch (name + "/" + a.size()) {
+      case "IF/3" ->
+          SqlCase.createSwitched(
+              position, null, SqlNodeList.of(a.get(0)), SqlNodeList.of(a.get(1)), a.get(2));
+      case "EPOCH/1" -> epoch(a.getFirst(), position);
+      case "DATE_PART/2" -> isEpochOfInterval(call) ? epoch(a.get(1), position) : null;
+      case "DATE_ADD/2" -> interval(a.get(1), name).addTo(a.get(0), position);
+      case "TIME_BUCKET/2" ->
+          Operators.TIME_BUCKET.createCall(position, interval(a.get(0), name).length(), a.get(1));
+      case "STRFTIME/2" -> // SQLite has the format first, and DuckDB takes either order.
+          a.get(0) instanceof SqlCharStringLiteral
+              ? call.getOperator().createCall(position, a.get(1), a.get(0))
+              : null;
+      default -> Series.rewrite(call, parent);
+    };
+  }
+
+  private static Interval interval(SqlNode argument, String function) {
+    Interval interval = Interval.of(argument);
+    if (interval == null) {
+      throw TableException.invalid("%s needs an interval, such as INTERVAL 1 DAY", function);
+    }
+    return interval;
   }
 
   /** Refuses the calls that Calcite would get wrong. */
@@ -184,9 +227,7 @@ final class Rewrites {
   }
 
   private static boolean isEpochOfInterval(SqlBasicCall call) {
-    return call.getOperator().getName().equalsIgnoreCase(Operators.DATE_PART.getName())
-        && call.operandCount() == 2
-        && call.operand(0) instanceof SqlCharStringLiteral unit
+    return call.operand(0) instanceof SqlCharStringLiteral unit
         && "EPOCH".equalsIgnoreCase(unit.toValue())
         && isInterval(call.operand(1));
   }
@@ -204,15 +245,17 @@ final class Rewrites {
   }
 
   /** Makes the sort key of {@code PERCENTILE_CONT(f) WITHIN GROUP (ORDER BY x)} an argument. */
-  private static @Nullable SqlNode percentile(SqlBasicCall within) {
+  private static @Nullable SqlNode orderedSet(SqlBasicCall within) {
     SqlCall call = within.operand(0);
     SqlNodeList order = within.operand(1);
     String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
-    if (!name.equals("PERCENTILE_CONT") && !name.equals("PERCENTILE_DISC")) {
+    boolean isMode = name.equals("MODE");
+    if (!isMode && !name.equals("PERCENTILE_CONT") && !name.equals("PERCENTILE_DISC")) {
       return null;
     }
-    if (call.operandCount() != 1 || order.size() != 1) {
-      throw TableException.invalid("%s takes one fraction and one sort key", name);
+    if (call.operandCount() != (isMode ? 0 : 1) || order.size() != 1) {
+      throw TableException.invalid(
+          "%s takes %s fraction and one sort key", name, isMode ? "no" : "one");
     }
     SqlNode value = order.getFirst();
     String direction = "";
@@ -222,7 +265,9 @@ final class Rewrites {
     }
     return Aggregates.named(name.replace("PERCENTILE", "QUANTILE") + direction)
         .createCall(
-            call.getFunctionQuantifier(), within.getParserPosition(), value, call.operand(0));
+            call.getFunctionQuantifier(),
+            within.getParserPosition(),
+            isMode ? List.of(value) : List.of(value, call.<SqlNode>operand(0)));
   }
 
   /** The parser makes an ORDER BY the last argument. */

@@ -213,46 +213,20 @@ final class Scalars {
 
   /** Functions that Calcite knows by name only. */
   private Expression named(RexCall call, List<Expression> a) {
-    return switch (call.getOperator().getName().toUpperCase(Locale.ROOT)) {
+    String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
+    if (Functions.find(name) instanceof Functions.Translation function) {
+      return function.of(a);
+    }
+    return switch (name) {
       case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
-      case "/" -> Expressions.call(Function.DIVIDE, a);
-      case "%", "MOD" -> Expressions.call(Function.MODULO, a);
-      case "ABS" -> Expressions.call(Function.ABS, a);
-      case "SIGN" -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64);
-      case "ROUND" -> Expressions.call(Function.ROUND, a);
-      case "SQRT" -> Expressions.call(Function.SQRT, a);
-      case "EXP" -> Expressions.call(Function.EXP, a);
-      case "LN" -> Expressions.call(Function.LN, a);
-      case "LOG10" -> Expressions.call(Function.LOG10, a);
-      case "POWER" -> Expressions.call(Function.POWER, a);
-      case "LTRIM" -> Expressions.call(Function.LTRIM, a);
-      case "RTRIM" -> Expressions.call(Function.RTRIM, a);
-      case "LOWER" -> Expressions.call(Function.LOWER, a);
-      case "UPPER" -> Expressions.call(Function.UPPER, a);
-      case "CHAR_LENGTH", "CHARACTER_LENGTH", "LENGTH" -> Expressions.call(Function.LENGTH, a);
-      case "SUBSTRING", "SUBSTR" -> Expressions.call(Function.SUBSTRING, a);
-      case "LEFT" -> Expressions.call(Function.LEFT, a);
-      case "RIGHT" -> Expressions.call(Function.RIGHT, a);
-      case "GREATEST" -> Expressions.greatest(a);
-      case "LEAST" -> Expressions.least(a);
-      case "DATE_TRUNC" -> TimeFunctions.truncate(TimeFunctions.unit(a.get(0)), a.get(1));
-      case "DATE" -> Expressions.cast(a.getFirst(), Type.DATE);
-      case "DAY" -> Expressions.call(Function.DAY, a);
-      case "TIMESTAMPADD" -> TimeFunctions.add(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
-      case "TIMESTAMPDIFF" ->
-          TimeFunctions.difference(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
-      case "DATE_DIFF", "DATEDIFF" ->
-          TimeFunctions.boundaries(TimeFunctions.unit(a.get(0)), a.get(1), a.get(2));
-      case "DATE_PART" -> TimeFunctions.extract(TimeFunctions.unit(a.get(0)), a.get(1));
-      case "$EPOCH_OF_MINUS" -> TimeFunctions.epochOfMinus(a.get(0), a.get(1));
-      case "LAST_DAY" -> TimeFunctions.lastDay(a.getFirst());
+      case "$PARSE" -> Expressions.explicitCast(a.getFirst(), SqlTypes.of(call.getType()));
       case "NOW", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP" -> {
         if (!a.isEmpty()) {
           throw unsupported(call.toString());
         }
         yield now;
       }
-      case "CURRENT_DATE" -> Expressions.cast(now, Type.DATE);
+      case "CURRENT_DATE", "TODAY" -> Expressions.cast(now, Type.DATE);
       case "+" ->
           Expressions.call(Function.ADD, a.getFirst().type().isInteger() ? a.reversed() : a);
       case "-" -> Expressions.call(Function.SUBTRACT, a);
@@ -263,20 +237,7 @@ final class Scalars {
         }
         yield tryCast(a.getFirst(), call.getType());
       }
-      case "STRLEN" ->
-          Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
-      case "POSITION" -> Expressions.call(Function.STRPOS, a.reversed());
-      case "STRPOS" -> Expressions.call(Function.STRPOS, a);
-      case "CONTAINS" -> Expressions.call(Function.CONTAINS, a);
-      case "SPLIT_PART" -> Expressions.call(Function.SPLIT_PART, a);
-      case "REGEXP_MATCHES", "REGEXP_LIKE" -> Expressions.call(Function.REGEXP_MATCHES, a);
-      case "REGEXP_FULL_MATCH" -> Expressions.call(Function.REGEXP_FULL_MATCH, a);
-      case "REGEXP_EXTRACT" -> Expressions.call(Function.REGEXP_EXTRACT, a);
-      case "REGEXP_REPLACE" -> Expressions.call(Function.REGEXP_REPLACE, a);
-      case "REPLACE" -> Expressions.call(Function.REPLACE, a);
-      case "CONCAT" -> Expressions.call(Function.CONCAT, a);
-      case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
-      case "ENDS_WITH" -> Expressions.call(Function.ENDS_WITH, a);
+
       default -> throw unsupported(call.toString());
     };
   }

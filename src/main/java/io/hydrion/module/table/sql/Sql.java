@@ -47,7 +47,7 @@ public final class Sql {
   private Sql() {}
 
   /**
-   * Plans a query.
+   * Plans a query, a DESCRIBE or an EXPLAIN.
    *
    * @param tables the tables that it may refer to, each by the name of its scan
    * @param parameters the values of its placeholders, as strings
@@ -59,6 +59,14 @@ public final class Sql {
   public static Plan plan(
       String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
     checkLength(text);
+    Description description = Description.of(text);
+    return description == null
+        ? planQuery(text, tables, parameters, now, check)
+        : description.plan(tables, query -> planQuery(query, tables, parameters, now, check));
+  }
+
+  private static Plan planQuery(
+      String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
     Map<String, Scan> scans = byName(tables);
     Parameterized lookUp = parameters.isEmpty() ? Parameterized.of(text, tables) : null;
     Statement shared = lookUp == null ? null : tryPlan(key(lookUp.text(), tables), scans, check);

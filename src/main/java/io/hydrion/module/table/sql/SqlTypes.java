@@ -109,19 +109,25 @@ final class SqlTypes extends SqlTypeFactoryImpl {
 
   RelDataType of(Type type, boolean nullable) {
     RelDataType sql =
-        switch (type.kind()) {
-          case BOOL -> createSqlType(SqlTypeName.BOOLEAN);
-          case I32 -> createSqlType(SqlTypeName.INTEGER);
-          case I64 -> createSqlType(SqlTypeName.BIGINT);
-          case F32 -> createSqlType(SqlTypeName.REAL);
-          case F64 -> createSqlType(SqlTypeName.DOUBLE);
-          case DECIMAL -> createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale());
-          case DATE -> createSqlType(SqlTypeName.DATE);
-          case TIMESTAMP -> createSqlType(SqlTypeName.TIMESTAMP);
-          case TEXT -> createSqlType(SqlTypeName.VARCHAR);
-          case BYTES -> createSqlType(SqlTypeName.VARBINARY);
-        };
+        type.kind() == Type.Kind.DECIMAL
+            ? createSqlType(SqlTypeName.DECIMAL, type.precision(), type.scale())
+            : createSqlType(name(type));
     return createTypeWithNullability(sql, nullable);
+  }
+
+  static SqlTypeName name(Type type) {
+    return switch (type.kind()) {
+      case BOOL -> SqlTypeName.BOOLEAN;
+      case I32 -> SqlTypeName.INTEGER;
+      case I64 -> SqlTypeName.BIGINT;
+      case F32 -> SqlTypeName.REAL;
+      case F64 -> SqlTypeName.DOUBLE;
+      case DECIMAL -> SqlTypeName.DECIMAL;
+      case DATE -> SqlTypeName.DATE;
+      case TIMESTAMP -> SqlTypeName.TIMESTAMP;
+      case TEXT -> SqlTypeName.VARCHAR;
+      case BYTES -> SqlTypeName.VARBINARY;
+    };
   }
 
   /** Our type for an SQL type. An interval is the number of its months or milliseconds. */

@@ -7,11 +7,15 @@ import io.hydrion.module.table.expression.Expression;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
 /** Builds SQL's functions of times from those of the engine. A unit is a name such as MONTH. */
 final class TimeFunctions {
+  /** A Monday, from which DuckDB and TimescaleDB count too. */
+  private static final Literal FIRST_BUCKET = Expressions.literal(Type.TIMESTAMP, "2000-01-03");
+
   private TimeFunctions() {}
 
   static TableException misplacedInterval() {
@@ -132,6 +136,33 @@ final class TimeFunctions {
   static Expression boundaries(String unit, Expression from, Expression to) {
     String start = unit.equals("WEEK") ? "DAY" : unit;
     return difference(unit, truncate(start, from), truncate(start, to));
+  }
+
+  /** The milliseconds from 1970 to a time, or the time that lies so many after it. */
+  static Expression epochMillis(Expression value) {
+    Literal epoch = new Literal(Type.TIMESTAMP, 0L);
+    return value.type().isNumber()
+        ? add("MILLISECOND", value, epoch)
+        : boundaries("MILLISECOND", epoch, value);
+  }
+
+  /** The start of the period of so many microseconds in which a time lies. */
+  static Expression bucket(Expression width, Expression time) {
+    if (!(Rewriter.fold(width) instanceof Literal constant)
+        || !constant.type().isInteger()
+        || !(constant.value() instanceof Long micros)
+        || micros <= 0) {
+      throw TableException.invalid("the width of TIME_BUCKET is a positive constant");
+    }
+    Expression elapsed = difference("MICROSECOND", FIRST_BUCKET, Expressions.repeated(time));
+    // Before the first bucket, a remainder is negative.
+    Expression rest =
+        with(
+            Function.MODULO,
+            with(Function.ADD, with(Function.MODULO, elapsed, micros), micros),
+            micros);
+    return Expressions.cast(
+        add("MICROSECOND", Expressions.call(Function.NEGATE, rest), time), time.type());
   }
 
   static Expression lastDay(Expression time) {

@@ -2,11 +2,15 @@ package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.TableException;
 import java.io.Reader;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.regex.Pattern;
 import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
@@ -18,13 +22,19 @@ import org.apache.calcite.sql.parser.babel.Token;
  */
 final class Tokens {
   /** The grammar has other forms of these, and takes some arguments for units. */
-  private static final Pattern PLAIN_FUNCTION = Pattern.compile("(?i)DATE_?DIFF|DATE_PART");
+  private static final Pattern PLAIN_FUNCTION =
+      Pattern.compile("(?i)DATE_?DIFF|DATE_PART|IF|TRANSLATE");
 
   /** Likely names that the grammar reserves for literals, or for features that we lack. */
   private static final Pattern NAME =
       Pattern.compile(
           "(?i)DATE|TIME|TIMESTAMP|DATETIME|UUID|CALL|CURSOR|FINAL|GRANT|MEASURE|NEW|ORDINAL"
               + "|PATTERN|RUNNING|SKIP|SNAPSHOT|STREAM|VARIANT|(MON|TUES|WEDNES|THURS|FRI|SATUR|SUN)DAY");
+
+  /** What may follow GROUP BY ALL or ORDER BY ALL. */
+  private static final Pattern AFTER_ALL =
+      Pattern.compile(
+          "(?i)HAVING|WINDOW|QUALIFY|ORDER|LIMIT|OFFSET|FETCH|UNION|EXCEPT|INTERSECT|ASC|DESC|NULLS|\\)|");
 
   private static final Pattern CAST = Pattern.compile("(?i)(TRY_|SAFE_)?CAST");
   private static final Pattern UNIT =
@@ -45,6 +55,13 @@ final class Tokens {
   private static final List<Integer> IGNORE_NULLS_INSIDE =
       List.of(SqlBabelParserImpl.IGNORE, SqlBabelParserImpl.NULLS, SqlBabelParserImpl.RPAREN);
 
+  private static final List<Integer> DISTINCT_ON =
+      List.of(
+          SqlBabelParserImpl.SELECT,
+          SqlBabelParserImpl.DISTINCT,
+          SqlBabelParserImpl.ON,
+          SqlBabelParserImpl.LPAREN);
+
   private Tokens() {}
 
   /** A parser that has its tokens already. */
@@ -64,6 +81,7 @@ final class Tokens {
     respellWords(all);
     checkComparisons(all);
     addMissingTables(all);
+    respellBrackets(all);
     Token last = parser.token;
     for (Token token : all) {
       last.next = token;
@@ -112,6 +130,18 @@ final class Tokens {
       case "SEMI", "ANTI" -> {
         if (next.kind == SqlBabelParserImpl.JOIN) {
           throw TableException.invalid("there is no %s JOIN in SQL: use EXISTS", word.image);
+        }
+      }
+      case "ALL" -> {
+        if (before.kind == SqlBabelParserImpl.BY && AFTER_ALL.matcher(next.image).matches()) {
+          word.kind = SqlBabelParserImpl.IDENTIFIER;
+        }
+      }
+
+      case "COUNT" -> {
+        if (next.kind == SqlBabelParserImpl.LPAREN
+            && tokens.get(2).kind == SqlBabelParserImpl.RPAREN) {
+          tokens.add(2, token(SqlBabelParserImpl.STAR, next));
         }
       }
       case "UNKNOWN" -> word.kind = SqlBabelParserImpl.IDENTIFIER;
@@ -179,6 +209,54 @@ final class Tokens {
         default -> {}
       }
     }
+  }
+
+  /** For each opening bracket, the index of the one that closes it; for other tokens their own. */
+  static int[] closers(List<Token> tokens) {
+    int[] closers = new int[tokens.size()];
+    Deque<Integer> open = new ArrayDeque<>();
+    for (int i = 0; i < closers.length; i++) {
+      closers[i] = i;
+      if (tokens.get(i).kind == SqlBabelParserImpl.LPAREN) {
+        open.push(i);
+      } else if (tokens.get(i).kind == SqlBabelParserImpl.RPAREN && !open.isEmpty()) {
+        closers[open.pop()] = i;
+      }
+    }
+    return closers;
+  }
+
+  /**
+   * Makes DISTINCT ON and its keys the first item of the select list, for {@link Shorthands}. And
+   * puts a series into TABLE(), or else the grammar takes some arguments for definitions of
+   * columns.
+   */
+  private static void respellBrackets(List<Token> tokens) {
+    int[] closers = closers(tokens);
+    Map<Integer, Integer> kindsBehind = new HashMap<>();
+    List<Token> all = new ArrayList<>(tokens.subList(0, 1));
+    for (int i = 1; i < tokens.size(); i++) {
+      Token token = tokens.get(i);
+      if (startsWith(tokens.subList(i - 1, tokens.size()), DISTINCT_ON)) {
+        tokens.get(i + 1).kind = SqlBabelParserImpl.IDENTIFIER;
+        tokens.get(i + 1).image = Shorthands.DISTINCT_ON;
+        kindsBehind.put(closers[i + 2], SqlBabelParserImpl.COMMA);
+        continue;
+      }
+      if (Series.isName(token.image)
+          && tokens.get(i + 1).kind == SqlBabelParserImpl.LPAREN
+          && tokens.get(i - 1).image.matches("(?i)FROM|JOIN|,")) {
+        token.kind = SqlBabelParserImpl.IDENTIFIER;
+        all.addAll(tokens(token, SqlBabelParserImpl.TABLE, SqlBabelParserImpl.LPAREN));
+        kindsBehind.put(closers[i + 1], SqlBabelParserImpl.RPAREN);
+      }
+      all.add(token);
+      if (kindsBehind.get(i) instanceof Integer kind) {
+        all.add(token(kind, token));
+      }
+    }
+    tokens.clear();
+    tokens.addAll(all);
   }
 
   /** The grammar has no WHERE without FROM. Such a query gets a table of one row. */

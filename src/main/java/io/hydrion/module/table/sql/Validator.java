@@ -1,5 +1,6 @@
 package io.hydrion.module.table.sql;
 
+import io.hydrion.config.Config;
 import io.hydrion.module.table.data.TableException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -9,7 +10,9 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlBasicTypeNameSpec;
 import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlDynamicParam;
 import org.apache.calcite.sql.SqlIdentifier;
 import org.apache.calcite.sql.SqlJoin;
@@ -20,6 +23,8 @@ import org.apache.calcite.sql.SqlOrderBy;
 import org.apache.calcite.sql.SqlSelect;
 import org.apache.calcite.sql.SqlWindow;
 import org.apache.calcite.sql.SqlWithItem;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlParserPos;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeUtil;
 import org.apache.calcite.sql.validate.DelegatingScope;
@@ -57,7 +62,20 @@ final class Validator extends SqlValidatorImpl {
         adaptToDates(scope, sum);
       }
     }
+    if (node instanceof SqlBasicCall sum && sum.getKind() == SqlKind.SUM) {
+      countTruths(scope, sum);
+    }
     return super.deriveType(scope, node);
+  }
+
+  /** The SUM of a condition is how often it is true. */
+  private void countTruths(SqlValidatorScope scope, SqlBasicCall sum) {
+    if (sum.operandCount() == 1 && SqlTypeUtil.isBoolean(deriveType(scope, sum.operand(0)))) {
+      SqlParserPos position = sum.getParserPosition();
+      SqlNode type =
+          new SqlDataTypeSpec(new SqlBasicTypeNameSpec(SqlTypeName.BIGINT, position), position);
+      sum.setOperand(0, SqlStdOperatorTable.CAST.createCall(position, sum.operand(0), type));
+    }
   }
 
   /** A parameter whose context gives it no type is a text, as in {@code '%' || ?}. */
@@ -135,7 +153,11 @@ final class Validator extends SqlValidatorImpl {
           new SqlOrderBy(
               outer.getParserPosition(), query, outer.orderList, outer.offset, outer.fetch);
     }
-    return super.performUnconditionalRewrites(node, underFrom);
+    SqlNode rewritten = super.performUnconditionalRewrites(node, underFrom);
+    if (rewritten instanceof SqlSelect select) {
+      Shorthands.groupByAll(select, this);
+    }
+    return rewritten;
   }
 
   private Names names(SqlSelect select) {
@@ -185,6 +207,7 @@ final class Validator extends SqlValidatorImpl {
 
   @Override
   protected void validateOrderList(SqlSelect select) {
+    Shorthands.orderByAll(select);
     if (select.getOrderList() instanceof SqlNodeList keys) {
       select.setOrderBy(
           new SqlNodeList(

@@ -133,6 +133,9 @@ public final class TableTool extends Tool {
         out.printf("%-30s %s%n", Printable.line(column.name()), column.type());
       }
       out.println(upload.rows() + " rows loaded into " + name);
+      if (upload.note() instanceof String note) {
+        out.println(Printable.line(note));
+      }
       return 0;
     } catch (IOException e) {
       err.println(OsErrors.textWithFile(e));

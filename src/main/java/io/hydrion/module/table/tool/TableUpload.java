@@ -62,6 +62,7 @@ public final class TableUpload {
   private final String key;
   private final ProgressFile source;
   private long rows;
+  private @Nullable String note;
 
   /** The server's INFO about its memory; empty if the user may not ask. */
   private String memory = "";
@@ -76,6 +77,11 @@ public final class TableUpload {
   /** The rows that the server has acknowledged. */
   public long rows() {
     return rows;
+  }
+
+  /** What the user should know about the rows that have been loaded; null if nothing. */
+  public @Nullable String note() {
+    return note;
   }
 
   /** Loads the file, and returns the columns of the table. */
@@ -101,6 +107,7 @@ public final class TableUpload {
       } else {
         create(file, schema, old);
       }
+      note = file.note("--null");
       return schema;
     } catch (UncheckedIOException e) {
       throw e.getCause();

@@ -45,11 +45,25 @@ class AnalyticsTest {
   void statistics_areTheSameOnSeveralThreads(int groups) {
     String sql =
         "SELECT MEDIAN(id), STDDEV(id), VAR_POP(DISTINCT id % 7), STRING_AGG(DISTINCT id % 11),"
+            + " CORR(id, id % 1009), COVAR_POP(id, -id), MODE(id % 13), QUANTILE_DISC(id % 5, 0.9),"
+            + " ARG_MAX(id::TEXT, id * 7919 % 200003), ARG_MIN(id, -id),"
             + " STRING_AGG(id, '' ORDER BY -id) FROM t GROUP BY id % ? ORDER BY MIN(id)";
     try (ExecutorService pool = Executors.newFixedThreadPool(2)) {
       Query parallel = new Query(pool, 3, Long.MAX_VALUE, Long.MAX_VALUE, Clock.system());
       assertThat(rows(sql, parallel, "" + groups))
           .isEqualTo(rows(sql, Query.unlimited(), "" + groups));
+    }
+  }
+
+  @Test
+  void percentiles_ofOneGroup_areSelectedOnSeveralThreads() {
+    String sql =
+        "SELECT MEDIAN(n) - 99999, QUANTILE_DISC(n * 7 % 200000, 0.25), MEDIAN(n % 3), MEDIAN(1)"
+            + " FROM RANGE(200000) n";
+    try (ExecutorService pool = Executors.newFixedThreadPool(2)) {
+      Query parallel = new Query(pool, 3, Long.MAX_VALUE, Long.MAX_VALUE, Clock.system());
+      assertThat(rows(sql, parallel))
+          .containsExactly("5.000000e-01|4.999900e+04|1.000000e+00|1.000000e+00|");
     }
   }
 

@@ -11,6 +11,7 @@ import io.hydrion.module.table.Table;
 import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.cpu.CpuEngine;
 import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.testing.TestSeed;
@@ -19,6 +20,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -52,11 +54,26 @@ class CsvTest {
   void read_tellsTheLineOfAnError() {
     assertThatThrownBy(() -> read("a,b\n1,x\nz,y\n"))
         .hasMessage("line 3, column 1 (a): 'z' is not a valid I32");
-    assertThatThrownBy(() -> read("a,b\n1\n"))
-        .hasMessage("line 2, column 2: the first line has 2 fields, and this one 1");
-    assertThatThrownBy(() -> read("a,b\n1,2,3\n")).hasMessageContaining("line 2, column 3");
+    assertThatThrownBy(() -> read("a,b\n1,2,3\n"))
+        .hasMessage("line 2, column 3: the first line has 2 fields, and this one 3");
     assertThatThrownBy(() -> read("a,b\n1,\"2\n")).hasMessageContaining("not closed");
     assertThatThrownBy(() -> read("a,c\n")).hasMessage("there is no column 'c'");
+  }
+
+  @Test
+  void fieldsThatARowLeavesOut_areNull() throws IOException {
+    for (String delimiter : List.of(",", ";", "\t")) {
+      TableFile file = TestFiles.open(Bytes.of("a,b,c\n1,x\n2,y,3\n4".replace(",", delimiter)));
+      assertThat(file.schema().column("c").type()).isEqualTo(Type.I64);
+      assertThat(TestFiles.csv(file)).isEqualTo("a,b,c\n1,x,\n2,y,3\n4,,\n");
+    }
+    LoadOptions noHeader = new LoadOptions(null, null, null, false, 0, List.of(), null, Map.of());
+    ByteSource rows = ByteSource.of(Bytes.of("1,x\n2,y,3\n"));
+    assertThat(TestFiles.csv(TableFile.open(rows, noHeader, MemoryTracker.unlimited(), () -> {})))
+        .endsWith("column3\n1,x,\n2,y,3\n");
+    Schema required = Schema.builder().column("a", Type.I32).column("b", Type.I32).build();
+    assertThatThrownBy(() -> TestFiles.open(Bytes.of("a,b\n1,2\n3\n")).read(required, any -> {}))
+        .hasMessage("line 3, column 2 (b): the column can't be NULL");
   }
 
   @Test

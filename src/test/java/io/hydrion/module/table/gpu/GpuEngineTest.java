@@ -475,6 +475,7 @@ class GpuEngineTest {
             new AggregateCall(
                 Kind.PERCENTILE_DISC,
                 scan.column("x"),
+                null,
                 false,
                 Expressions.literal(0.5),
                 List.of()))) {

@@ -112,6 +112,67 @@ class SqlFunctionsTest extends CommandTest {
   }
 
   @Test
+  void query_needsNoTable() {
+    for (String command : List.of("TABLE.SQL", "TABLE.SQL_RO", "TABLE.SQL")) {
+      assertThat(run(command, "0", "SELECT 1 + 1"))
+          .isEqualTo(list(list("1 + 1"), list("I64"), list(list(2L))));
+    }
+    String series = "SELECT n, n * n, '" + "x".repeat(200) + "' FROM RANGE(?) n";
+    assertThat(run("TABLE.SQL", "0", "INTO", "squares", series, "PARAMS", "1", "70000"))
+        .isEqualTo(70_000L);
+    assertThat(run("TABLE.EXPLAIN", "0", "SQL", "SELECT 1")).asString().contains("Scan");
+    assertThat(run("TABLE.SQL", "0", "DROP TABLE t")).asString().contains("must be the first key");
+    assertThat(run("TABLE.QUERY", "0", "DISTINCT")).asString().contains("without a table");
+    assertThat(run("TABLE.SQL", "0", "SELECT 1", "WITHCURSOR", "COUNT", "1"))
+        .asString()
+        .contains("belongs to a key");
+  }
+
+  @Test
+  void describeAndExplain_giveRows() {
+    assertThat(sql("DESCRIBE \"t\";")).isEqualTo(list("id", "I64", "NO"));
+    assertThat(sql("desc SELECT MAX(seen) FROM t"))
+        .isEqualTo(list("MAX(seen)", "TIMESTAMP", "YES"));
+    assertThat(sql("DESCRIBE u")).isEqualTo("-ERR 'u' is not among the keys of the query");
+    assertThat(sql("EXPLAIN SELECT * FROM t WHERE id = ?", "2"))
+        .asString()
+        .contains("Scan t where id = 2");
+    assertThat(sql("EXPLAIN SELECT x FROM t")).asString().contains("line 1, column 16");
+    assertThat(sql("EXPLAIN DELETE FROM t")).asString().contains("only queries");
+  }
+
+  @Test
+  void stages_haveTheRowFunctionsAndCasts() {
+    Object reply =
+        run(
+            "TABLE.QUERY",
+            "1",
+            "t",
+            "FILTER",
+            "id = CAST(' 1 ' AS INT)",
+            "PROJECT",
+            "1",
+            "lpad(s, 4, '.')");
+    assertThat(((List<?>) reply).getLast()).isEqualTo(list(list(".a-b")));
+    assertThat(run("TABLE.QUERY", "1", "t", "GROUPBY", "0", "REDUCE", "ARG_MAX", "id"))
+        .asString()
+        .contains("takes two arguments");
+  }
+
+  @Test
+  void load_saysWhereAMarkerOfNullStaysAText() {
+    String csv = "mass,sex\n1,f\nNA,NA\n";
+    assertThat(run("TABLE.LOAD", "a", csv))
+        .isEqualTo(
+            list(
+                2L,
+                "'NA' is NULL in the other columns, but stays a text in sex; the option NULL NA"
+                    + " makes it NULL in all"));
+    assertThat(run("TABLE.LOAD", "b", csv, "NULL", "NA")).isEqualTo(2L);
+    assertThat(run("TABLE.LOAD", "c", "mass,land\n1,NA\n-,DE\n")).isEqualTo(2L);
+  }
+
+  @Test
   void variance_keepsItsDigitsBesideALargeMean() {
     assertThat(sql("SELECT (VAR_POP(id + 1000000000000) * 100)::INT FROM t")).isEqualTo(list(25L));
   }

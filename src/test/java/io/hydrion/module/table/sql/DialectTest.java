@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.plan.Field;
 import java.sql.SQLException;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -162,6 +163,40 @@ class DialectTest {
           SELECT EXTRACT(EPOCH FROM CURRENT_DATE - 1.5) > whole days
           SELECT SUM((SELECT MAX(c) FROM u)) OVER () FROM t > put it in FROM
           SELECT 7 // 2 > neither a comment
+          SELECT * FROM t GROUP BY ALL > name the columns
+          SELECT (SELECT MAX(c) FROM u WHERE c < b) FROM t GROUP BY ALL > name the keys
+          SELECT a + COUNT(*) FROM t GROUP BY ALL > not being grouped
+          SELECT DISTINCT ON (2) * FROM t > name the column
+          SELECT DISTINCT ON (a) a FROM t QUALIFY RANK() OVER (ORDER BY b) = 1 > QUALIFY
+          SELECT DISTINCT ON (a) a FROM t ORDER BY (SELECT 1) > subquery
+          SELECT GENERATE_SERIES(1, 3) > is a table
+          SELECT * FROM RANGE(1, 3, 0) > can't be 0
+          SELECT * FROM RANGE(0.5, 3) > integers
+          SELECT * FROM RANGE(1, 2, 3, 4) > integers
+          SELECT * FROM RANGE(CURRENT_DATE, CURRENT_DATE) > INTERVAL
+          SELECT * FROM RANGE(-9223372036854775807, 9223372036854775807) > at most
+          SELECT * FROM RANGE(60000000) v, RANGE(60000000) w > at most
+          SELECT * FROM RANGE(DATE '2024-01-31', DATE '2025-01-01', INTERVAL 1 MONTH) > 28th
+          SELECT * FROM RANGE(NOW(), NOW(), INTERVAL '1 month 1 day') > no fixed length
+          SELECT CORR(DISTINCT a, b) FROM t > DISTINCT
+          SELECT STRFTIME(NOW(), '%Q') > no format %Q
+          SELECT TO_CHAR(NOW(), 'DDth') > no pattern at 'th'
+          SELECT TO_CHAR(NOW(), '%Y') > no pattern
+          SELECT STRPTIME('2023-02-29', '%Y-%m-%d') > is not a time like
+          SELECT TRY_STRPTIME('1', '%U') > format of STRPTIME
+          SELECT MAKE_DATE(2023, 2, 29) > not a valid DATE
+          SELECT TO_TIMESTAMP(1e18) > out of range
+          SELECT REPEAT('ab', 9223372036854775807) > too long
+          SELECT LPAD('a', 2000000000, 'b') > too long
+          SELECT LPAD('a', 2, '') > padded
+          SELECT CHR(55296) > code of a character
+          SELECT GCD(1.5, 3) > GCD takes
+          SELECT LCM(9223372036854775807, 2) > out of range
+          SELECT TRUNC(1.5, a) FROM t > constant
+          SELECT 2 ^ 3 > can't be computed
+          SELECT '1e999999999'::INT > not a valid I32
+          SELECT a FROM t WHERE a = '1.5' > not a valid
+          SELECT a FROM t WHERE a || '.4' = 1 > not a valid
           SELECT a FROM t LIMIT 1.0 > whole numbers
           SELECT LAG(a, 0.1) OVER (ORDER BY a) FROM t > can't be computed
           SELECT (SELECT SUM(b) FROM u) FROM t > outer query
@@ -172,6 +207,26 @@ class DialectTest {
           """)
   void statement_isRefused(String sql, String reason) {
     assertThatThrownBy(() -> duck.actual(TABLES + sql)).hasMessageContaining(reason);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          SELECT count(*), SUM(a)+1, MAX(b) m, t.b FROM t GROUP BY b > count(*)|SUM(a)+1|m|b
+          SELECT DISTINCT (a + 1) /* c */  * 2, a::TEXT, a IS DISTINCT FROM 1 FROM t > (a + 1) * 2|a::TEXT|a IS DISTINCT FROM 1
+          SELECT 'a', 'A', 1, 1, 2 AS "1_2" > 'a'|'A'_2|1|1_3|1_2
+          SELECT * FROM (SELECT -a, * FROM u) UNION SELECT 1, 2, 3 > -a|a|c
+          SELECT DISTINCT ON (a, b) COALESCE(a, b) FROM t > COALESCE(a, b)
+          SELECT i AS j FROM RANGE(1) r(i) > j
+          SELECT * FROM RANGE(1), GENERATE_SERIES(1) g > range|g
+          """)
+  void columns_areNamedAfterTheirExpressions(String sql, String names) {
+    assertThat(duck.execute(TABLES + sql).fields())
+        .map(Field::name)
+        .containsExactly(names.split("\\|", -1));
   }
 
   @Test

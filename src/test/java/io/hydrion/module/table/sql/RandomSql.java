@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.Type.Kind;
 import java.math.BigDecimal;
 import java.time.LocalDate;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -97,6 +98,81 @@ final class RandomSql {
     "'([^a-z ]+)'"
   };
 
+  /**
+   * Calls of functions: the kinds of the argument # and of the result, and the call. N is any
+   * number, and ~ marks a result that is not exact. A small integer stands for §, and a text for ¤.
+   */
+  static final List<String[]> CALLS =
+"""
+N ~ SIN(#)
+N ~ COS(#)
+N ~ TAN(#)
+N ~ COT(ABS(#) + 0.5)
+N ~ ASIN(# % 7 / 7)
+N ~ ACOS(# % 7 / 7)
+N ~ ATAN(#)
+N ~ ATAN2(# + 0.125, §)
+N ~ SINH(# % 9)
+N ~ COSH(# % 9)
+N ~ TANH(# % 9)
+N ~ CBRT(#)
+N ~ DEGREES(#)
+N ~ (RADIANS(#) + PI())
+N ~ LOG(ABS(#) + 0.5)
+N ~ LOG2(ABS(#) + 0.5)
+N ~ LOG(3, ABS(#) + 0.5)
+N ~ POW(ABS(#), 0.3)
+N F64 LOG2(POWER(2, CAST(# AS BIGINT) % 60))
+N BOOL (ISFINITE(#) AND NOT ISNAN(#) AND NOT ISINF(#))
+N TEXT CAST(CAST(CAST(# AS BIGINT) % 1000 || 'e' || (§ * 3) AS DOUBLE) AS TEXT)
+I64 I64 TRUNC(#)
+I64 I64 GCD(#, §)
+I64 I64 LCM(# % 100, §)
+I64 TEXT CHR(CAST(ABS(# % 900) + 200 AS INTEGER))
+I64 DATE MAKE_DATE(2000 + # % 500, 1 + ABS(# % 12), 20 + §)
+I64 TIMESTAMP MAKE_TIMESTAMP(1970 + §, 2, 28, ABS(# % 24), 30 + §, 10.25 + §)
+I64 TIMESTAMP «TO_TIMESTAMP(# / 8)¦MAKE_TIMESTAMP(#::BIGINT * 125000)»
+I64 TIMESTAMP EPOCH_MS(#::BIGINT * 1001)
+DECIMAL DECIMAL TRUNC(#)
+DECIMAL DECIMAL TRUNC(#, 1)
+F64 F64 TRUNC(#)
+F64 ~ TRUNC(#::DOUBLE, 1)
+TEXT TEXT LPAD(#, § + 3, 'xü')
+TEXT TEXT RPAD(#, § + 3, ¤ || '.')
+TEXT TEXT LPAD(#, 5«¦, ' '»)
+TEXT TEXT REPEAT(#, §)
+TEXT TEXT REVERSE(# || 'e\u0301')
+TEXT TEXT TRANSLATE(#, 'aü1a', ¤)
+TEXT TEXT CONCAT_WS(¤, #, NULL, §, ¤)
+TEXT TEXT MD5(#)
+TEXT TEXT SHA256(#)
+TEXT I64 ASCII(#)
+TEXT I64 LEN(#)
+TEXT I64 INSTR(#, LEFT(¤, 1))
+TEXT TIMESTAMP TRY_STRPTIME(RIGHT(#, 2) || ' 2024', '%m %Y')
+TIME TEXT STRFTIME(#, '%a %A %w %u %d %-d %b %h %B %m %-m %y %Y %G %j %-j %U %W %V %x %% ü')
+TIME TEXT STRFTIME('%H %-H %I %-I %p %M %S %f %g %X %c', # + INTERVAL (§ * 9001) SECOND)
+TIME TEXT «TO_CHAR¦STRFTIME»(#, «'YYYY-MM-DD"T"HH24:MI:SS.US'¦'%Y-%m-%dT%H:%M:%S.%f'»)
+TIME TEXT «TO_CHAR¦STRFTIME»(#, «'Dy FMDD Mon yy, HH12 AM DDD'¦'%a %-d %b %y, %I %p %j'»)
+TIME TEXT «TO_CHAR¦STRFTIME»(#, «'FMDay FMMonth IYYY IW ID MS'¦'%A %B %G %V %u %g'»)
+TIME TEXT «TO_CHAR(#, 'MONTHQ')¦(RPAD(UPPER(MONTHNAME(#)), 9, ' ') || QUARTER(#))»
+TIME TEXT DAYNAME(#)
+TIME TEXT MONTHNAME(#)
+TIME TIMESTAMP STRPTIME(STRFTIME(#, ' %-d/%-m/%y  %-H:7.25 '), '%d/%m/%y %H:%M.%f')
+TIME TIMESTAMP STRPTIME(STRFTIME(#, '%a %B %Y%d %p %I'), '%a %B %Y%d %p %I')
+TIME TIMESTAMP STRPTIME(STRFTIME(#, '%j %Y'), '%j %Y')
+TIME TIMESTAMP TRY_STRPTIME(STRFTIME(#, '%d-%m-%Y %b'), '%m-%d-%Y May')
+TIME TIMESTAMP TIME_BUCKET(INTERVAL '50 minutes', #::TIMESTAMP)
+TIME TIMESTAMP DATE_ADD(#, INTERVAL (§) HOUR)
+DATE DATE TIME_BUCKET(INTERVAL 2 WEEK, #)
+TIME I64 (ISODOW(#) + 10 * WEEKDAY(#) + 100 * WEEKOFYEAR(#) + ISOYEAR(#))
+TIME I64 (EPOCH_MS(#) % 1000003 + FLOOR(EPOCH(#))::BIGINT % 1009)
+TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
+"""
+          .lines()
+          .map(line -> line.split(" ", 3))
+          .toList();
+
   private final Random random;
   private final Map<String, Table> tables;
   private int names;
@@ -134,6 +210,81 @@ final class RandomSql {
       items.add(value(from.columns, 1 + random.nextInt(3)).sql);
     }
     return new Query("SELECT " + String.join(", ", items) + " FROM " + from.sql, false);
+  }
+
+  /** A query of successive {@link #CALLS}, of a table or of none. */
+  Query calls(int first, int count) {
+    names = 0;
+    Source from = oneIn(4) ? new Source("", List.of()) : table();
+    List<String> items = new ArrayList<>();
+    for (int i = first; i < first + count; i++) {
+      String[] call = CALLS.get(i % CALLS.size());
+      Kind kind = any(Arrays.stream(Kind.values()).filter(k -> takes(call, k)).toList());
+      items.add(call(call, from.columns, ofKind(from.columns, kind)).sql);
+    }
+    return new Query(
+        "SELECT " + String.join(", ", items) + (from.sql.isEmpty() ? "" : " FROM " + from.sql),
+        false);
+  }
+
+  private static boolean takes(String[] call, Kind kind) {
+    return switch (call[0]) {
+      case "N" -> kind == Kind.I64 || kind == Kind.DECIMAL || kind == Kind.F64;
+      case "TIME" -> kind == Kind.DATE || kind == Kind.TIMESTAMP;
+      default -> kind == Kind.valueOf(call[0]);
+    };
+  }
+
+  private Value call(String[] call, List<Value> columns, String argument) {
+    String sql =
+        call[2]
+            .replace("§", "CAST(" + ofKind(columns, Kind.I64) + " % 8 AS INTEGER)")
+            .replace("¤", ofKind(columns, Kind.TEXT))
+            .replace("#", "(" + argument + ")");
+    boolean isExact = !call[1].equals("~");
+    return new Value(sql, isExact ? Kind.valueOf(call[1]) : Kind.F64, isExact);
+  }
+
+  /** A query with DISTINCT ON, ORDER BY ALL or a series. */
+  Query shorthands() {
+    names = 0;
+    Source from = oneIn(2) ? table() : oneIn(2) ? series() : cross(table(), series());
+    List<String> all = from.columns.stream().map(Value::sql).toList();
+    String key = exact(from.columns, 1).sql;
+    String select = key + " AS k, " + any(all) + " AS v FROM " + from.sql;
+    if (oneIn(3)) {
+      return new Query(
+          "SELECT " + select + " ORDER BY ALL" + any("", " DESC", " NULLS FIRST"), true);
+    }
+    String on = any("k", "1", "k, " + any(all), any(all));
+    String order =
+        any("k", "2 DESC", "v NULLS FIRST", any(all) + " DESC") + ", " + String.join(", ", all);
+    return new Query(
+        "SELECT DISTINCT ON (" + on + ") " + select + " ORDER BY " + order + any("", " LIMIT 3"),
+        true);
+  }
+
+  private Source series() {
+    String alias = name();
+    boolean isTime = oneIn(2);
+    String sign = any("", "", "-");
+    String arguments =
+        isTime
+            ? "%s '2020-02-%d', TIMESTAMP '%s', INTERVAL '%s%s'"
+                .formatted(
+                    any("DATE", "TIMESTAMP"),
+                    random.nextInt(10, 29),
+                    any("2019-11-10", "2020-02-20", "2020-05-15 12:00:00", "2021-02-20"),
+                    sign,
+                    any("1 month", "5 months", "1 year", "1 week", "5 days", "100 hours"))
+            : random.nextInt(-9, 9)
+                + any(
+                    "",
+                    ", " + random.nextInt(-9, 30),
+                    ", 2 * " + random.nextInt(-9, 9) + ", " + sign + random.nextInt(1, 5));
+    return new Source(
+        any("GENERATE_SERIES(", "RANGE(") + arguments + ") " + alias + any("(n)", "(N)"),
+        List.of(new Value(alias + ".n", isTime ? Kind.TIMESTAMP : Kind.I64, true)));
   }
 
   /** A query of window functions, or of statistics of groups. */
@@ -515,7 +666,9 @@ final class RandomSql {
       items.add(new Value("GROUPING(" + String.join(", ", keys) + ")", Kind.I64, true));
       return " GROUP BY " + groupings(keys.getFirst(), keys.getLast()) + having;
     }
-    return " GROUP BY " + String.join(", ", keys) + having;
+    boolean areColumns =
+        keys.stream().allMatch(key -> columns.stream().anyMatch(c -> c.sql.equals(key)));
+    return " GROUP BY " + (areColumns && oneIn(2) ? "ALL" : String.join(", ", keys)) + having;
   }
 
   private Value aggregate(List<Value> columns) {
@@ -543,6 +696,11 @@ final class RandomSql {
 
   /** A variance, a percentile, or for a group also a list. */
   private Value statistic(List<Value> columns, boolean isOfFrame) {
+    if (oneIn(3)) {
+      return summary(
+          columns,
+          isOfFrame ? OVER : oneIn(4) ? " FILTER (WHERE " + condition(columns, 1, 0) + ")" : "");
+    }
     Value of = exact(columns, 0);
     // DuckDB interpolates in the type of the argument.
     String number = either("", "CAST(") + number(columns, 0).sql + either("", " AS DOUBLE)");
@@ -583,6 +741,48 @@ final class RandomSql {
         String separator = any("", ", ''", ", ' ü '");
         yield new Value(start + distinct + text + separator + end + order, Kind.TEXT, true);
       }
+    };
+  }
+
+  /** A statistic of pairs, a most frequent or a best value, or a count of truths. */
+  private Value summary(List<Value> columns, String end) {
+    Value of = exact(columns, 0);
+    String pair = "(" + number(columns, 0).sql + ", " + number(columns, 0).sql + ")";
+    return switch (random.nextInt(5)) {
+      case 0, 1 -> {
+        String call =
+            any("CORR", "COVAR_POP", "COVAR_SAMP", "REGR_SLOPE", "REGR_INTERCEPT", "REGR_R2")
+                + pair
+                + end;
+        // DuckDB divides zero by zero, and what should be zero is not quite that on either side.
+        yield new Value(
+            "(" + either("", "NULLIF(") + call + either("", ", 'NaN')") + " / 7.13 + PI())",
+            Kind.F64,
+            false);
+      }
+      case 2 -> {
+        // Of equally frequent values, DuckDB takes the one that it meets first.
+        String list = "LIST_MODE(LIST_SORT(LIST(" + of.sql + ")" + end + "))";
+        yield new Value(either("MODE(" + of.sql + ")" + end, list), of.kind, true);
+      }
+      case 3 -> {
+        // Rows with equal keys have equal values.
+        String key =
+            of.kind == Kind.I64
+                ? "-(" + of.sql + ")"
+                : of.kind == Kind.TEXT ? "MD5(" + of.sql + ")" : of.sql;
+        String name = any("ARG_MAX", "ARG_MIN", "ARGMAX", "ARGMIN", "MAX_BY", "MIN_BY");
+        yield new Value(name + "(" + of.sql + ", " + key + ")" + end, of.kind, true);
+      }
+      default ->
+          new Value(
+              (end.equals(OVER) ? "COUNT_IF" : any("COUNT_IF", "COUNTIF", "SUM"))
+                  + "("
+                  + condition(columns, 0, 0)
+                  + ")"
+                  + end,
+              Kind.I64,
+              true);
     };
   }
 
@@ -835,6 +1035,13 @@ final class RandomSql {
     if (of.isNumber() && of.isExact && oneIn(5)) {
       return math(a, isExact);
     }
+    List<String[]> calls =
+        CALLS.stream()
+            .filter(call -> takes(call, of.kind) && !call[1].equals("~") && !call[2].contains("«"))
+            .toList();
+    if (of.isExact && !of.isNumber() && !calls.isEmpty() && oneIn(8)) {
+      return call(any(calls), columns, a);
+    }
     if (of.kind == Kind.TEXT && oneIn(2)) {
       return search(columns, a);
     }
@@ -847,6 +1054,7 @@ final class RandomSql {
         "CASE WHEN " + condition(columns, depth - 1, 0) + " THEN " + a + " ELSE " + other + " END",
         "CASE WHEN " + condition(columns, depth - 1, 0) + " THEN " + a + " END",
         "COALESCE(" + a + ", " + other + ")",
+        "IF(" + condition(columns, depth - 1, 0) + ", " + a + ", " + other + ")",
         "NULLIF(" + a + ", " + other + ")",
         any("GREATEST(", "LEAST(") + a + ", " + other + ")",
       };
@@ -1007,7 +1215,7 @@ final class RandomSql {
           : new Value("TRY_CAST(" + a + "::BIGINT AS DECIMAL(3, 1))", Kind.DECIMAL, true);
     }
     return of.kind == Kind.TEXT
-        ? new Value("TRY_CAST(REPLACE(RIGHT(" + a + ", 2), ' ', 'x') AS INTEGER)", Kind.I64, true)
+        ? new Value("TRY_CAST(RIGHT(" + a + ", 2) AS INTEGER)", Kind.I64, true)
         : new Value(
             "TRY_CAST(REPLACE(" + a + "::DATE::TEXT, '-1', '-3') AS DATE)", Kind.DATE, true);
   }

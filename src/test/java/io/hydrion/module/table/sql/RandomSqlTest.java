@@ -9,16 +9,22 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.RowFunction;
+import io.hydrion.module.table.expression.RowFunctions;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Random queries of random tables, whose answers DuckDB gives on the same rows. */
 class RandomSqlTest {
@@ -33,6 +39,91 @@ class RandomSqlTest {
   @Test
   void functions_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
+  }
+
+  @Test
+  void eachFunctionOfTheList_hasTheAnswersOfDuckDb() throws IOException, SQLException {
+    AtomicInteger next = new AtomicInteger();
+    compare(
+        RandomSql.CALLS.size() / 2,
+        sql -> sql.calls(next.getAndAdd(4), 4),
+        random -> List.of(allTypes(random)));
+  }
+
+  @Test
+  void rowFunctions_areAllInTheList() {
+    for (RowFunction function : RowFunctions.ALL) {
+      assertThat(RandomSql.CALLS)
+          .as(function.name())
+          .anyMatch(call -> call[2].matches(".*\\b" + function.name() + "[(¦].*"));
+    }
+  }
+
+  @Test
+  void shorthandsAndSeries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
+    compare(30, RandomSql::shorthands, random -> anyTypes(random, 1, 9, 40));
+  }
+
+  /** Plans can't be compared, but the columns that they end with can. */
+  @Test
+  void describeAndExplain_takeAnyQuery() throws IOException, SQLException {
+    Random random = new Random(TestSeed.get());
+    try (Duck duck = new Duck()) {
+      duck.add("q", allTypes(random));
+      RandomSql generator = new RandomSql(random, duck.tables);
+      for (int i = TestEffort.times(5); i > 0; i--) {
+        RandomSql.Query query = generator.query();
+        assertThat(duck.actual("DESCRIBE " + query.ours()))
+            .map(row -> row.substring(0, row.indexOf('|') + 1))
+            .as(query.ours())
+            .isEqualTo(duck.expected("SELECT column_name FROM (DESCRIBE " + query.theirs() + ")"));
+        assertThat(duck.actual("EXPLAIN " + query.ours())).anyMatch(line -> line.contains("Scan "));
+      }
+    }
+  }
+
+  /** Each text has one of the choices for each part of a form. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '>',
+      textBlock =
+          """
+          INT;BIGINT;DOUBLE;REAL;DECIMAL(9,2) > ,,␣,␣␣ ,,+,- ,0,7,007,2_5,1__0,2147483647,x ,,.,.5,.49,.995,._5 ,,,e2,E-1,e ,,␣,d
+          INT;BIGINT > 0x,0X,0b,-0x,␣0x ,1,1_0,1F,_1,1_,FFFFFFFF,FFFFFFFFFFFFFFFF
+          DOUBLE > ,␣,-,+ inf,Infinity,NaN,infin,1e400,1e-400 ,␣
+          BOOLEAN > true,T,Yes,y,1,FALSE,f,no,N,0,on,2,01 ,,␣
+          DATE;TIMESTAMP > ,␣ 2024-02-29,2023-02-29,2024/1/5,24-1-5,2024␣1␣5,2024.1.5,2024-1/5,20240105 ,x,T,␣10,␣1:2,T10:05:06,␣␣23:59:59.1234567,␣24:00:00,␣24:00:01,␣10:60,␣1:2:3Z,␣1:2:3.␣UTC,T1:2:3+00:00␣
+          """)
+  void castsOfTexts_haveTheAnswersOfDuckDb(String types, String form)
+      throws IOException, SQLException {
+    Random random = new Random(TestSeed.get());
+    Rows rows = new Rows(Schema.builder().column("s", Type.TEXT).build());
+    for (int i = TestEffort.times(500); i > 0; i--) {
+      StringBuilder text = new StringBuilder();
+      for (String part : form.split(" ", -1)) {
+        String[] choices = part.split(",", -1);
+        text.append(choices[random.nextInt(choices.length)].replace('␣', ' '));
+      }
+      rows.column(0).appendValue(Bytes.utf8(text.toString()));
+    }
+    try (Duck duck = new Duck()) {
+      duck.add("t", Table.empty(rows.schema()).with(rows));
+      for (String type : types.split(";", -1)) {
+        String cast = "CAST(s AS " + type + ")";
+        for (String sql :
+            List.of(
+                "SELECT DISTINCT s, TRY_" + cast + " FROM t",
+                "SELECT DISTINCT s, " + cast + " FROM t WHERE TRY_" + cast + " IS NOT NULL")) {
+          assertThat(duck.actual(sql))
+              .as(sql)
+              .containsExactlyInAnyOrderElementsOf(duck.expected(sql));
+        }
+      }
+    }
+  }
+
+  private static Table allTypes(Random random) {
+    return new RandomTables(random).fill(Table.empty(schema(random, RandomTables.TYPES)), 60);
   }
 
   @Test

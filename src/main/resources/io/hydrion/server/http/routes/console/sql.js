@@ -151,8 +151,8 @@ export function Sql({store, table}) {
       if (file.size > FILE_MAX) {
         throw new Failure(`ERR The console takes files of up to ${size(FILE_MAX)}. Use hydrion table load.`);
       }
-      const rows = await call(['TABLE.LOAD', name, fromArray(new Uint8Array(await file.arrayBuffer())), 'APPEND'], {store});
-      setState({done: `${escaped(name)} is loaded: ${counted(rows, 'row')}.`});
+      const [rows, note] = [await call(['TABLE.LOAD', name, fromArray(new Uint8Array(await file.arrayBuffer())), 'APPEND'], {store})].flat();
+      setState({done: `${escaped(name)} is loaded: ${counted(rows, 'row')}.${note ? ` ${message(note)}.` : ''}`});
       setVersion(last => last + 1);
       choose(name);
     },

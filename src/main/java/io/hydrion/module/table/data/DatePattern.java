@@ -1,23 +1,23 @@
-package io.hydrion.module.table.format;
+package io.hydrion.module.table.data;
 
-import io.hydrion.module.table.data.TableException;
-import io.hydrion.module.table.data.Times;
-import io.hydrion.module.table.data.Type;
+import io.hydrion.util.Bytes;
+import java.time.DayOfWeek;
 import java.time.LocalDate;
 import java.time.Month;
 import java.time.Year;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** A way to write dates, in the notation of strftime. A time of day may always follow. */
-final class DatePattern {
+public final class DatePattern {
   /** What {@link #parse} returns for a text of another form. */
-  static final long INVALID = Long.MIN_VALUE;
+  public static final long INVALID = Long.MIN_VALUE;
 
-  static final DatePattern ISO = new DatePattern("%Y-%m-%d");
+  public static final DatePattern ISO = new DatePattern("%Y-%m-%d");
 
   /** Those that are tried. None has a year of two digits, whose century would be a guess. */
-  static final List<DatePattern> COMMON =
+  public static final List<DatePattern> COMMON =
       Stream.of(
               "%Y-%m-%d",
               "%Y/%m/%d",
@@ -37,10 +37,12 @@ final class DatePattern {
   private static final List<String> TIMES =
       List.of(" %H:%M:%S%z", " %H:%M%z", " %I:%M:%S %p", " %I:%M %p");
   private static final int LENGTH_MAX = 64;
+  private static final Pattern SQL_PATTERN =
+      Pattern.compile("(?:%-?[ymdjHIMS]|%[YbBaApfgz%]|[^%])++");
 
   private final String pattern;
 
-  DatePattern(String pattern) {
+  public DatePattern(String pattern) {
     if (pattern.length() > LENGTH_MAX
         || !pattern.matches("(%[YymdbBHIMSpz]|[ -$&-~])*")
         || !pattern.matches(".*%[Yy].*")) {
@@ -52,8 +54,8 @@ final class DatePattern {
   }
 
   /** The microseconds since 1970 in UTC, or {@link #INVALID}. */
-  long parse(CsvScanner.Value value) {
-    Parser parser = new Parser(value);
+  public long parse(byte[] text, int start, int length) {
+    Parser parser = new Parser(text, start, start + length, false);
     if (!parser.read(pattern)) {
       return INVALID;
     }
@@ -66,6 +68,27 @@ final class DatePattern {
     return isRead ? parser.micros() : INVALID;
   }
 
+  /**
+   * Reads a text as DuckDB's function does: by the pattern alone, with any amount of space for a
+   * blank, and with numbers that may lack their leading zeros.
+   *
+   * @return as {@link #parse}
+   */
+  public static long strptime(byte[] text, byte[] pattern) {
+    String fields = Bytes.string(pattern, 0, pattern.length);
+    if (pattern.length > LENGTH_MAX || !SQL_PATTERN.matcher(fields).matches()) {
+      throw TableException.invalid(
+          "a format of STRPTIME has up to %d bytes, and the fields %%Y %%y %%m %%b %%B %%d %%j %%a"
+              + " %%A %%H %%I %%p %%M %%S %%f %%g %%z",
+          LENGTH_MAX);
+    }
+    Parser parser = new Parser(text, 0, text.length, true);
+    parser.skipSpace();
+    boolean isRead = parser.read(fields);
+    parser.skipSpace();
+    return isRead && parser.at == parser.end ? parser.micros() : INVALID;
+  }
+
   @Override
   public String toString() {
     return pattern;
@@ -74,20 +97,30 @@ final class DatePattern {
   private static final class Parser {
     private final byte[] text;
     private final int end;
+
+    /** Whether it follows the rules of {@link #strptime}. */
+    private final boolean isSql;
+
     private int at;
     private boolean isValid = true;
-    private int year;
+    private int year = 1900;
     private int month = 1;
     private int day = 1;
+    private int dayOfYear;
     private int hour;
+
+    /** The hours that AM or PM adds; -1 without either. */
+    private int halfDay = -1;
+
     private int minute;
     private long microsOfMinute;
     private int offsetMinutes;
 
-    Parser(CsvScanner.Value value) {
-      text = value.bytes();
-      at = value.start();
-      end = at + value.length();
+    Parser(byte[] text, int start, int end, boolean isSql) {
+      this.text = text;
+      this.end = end;
+      this.isSql = isSql;
+      at = start;
     }
 
     void restartTime(int from) {
@@ -95,13 +128,19 @@ final class DatePattern {
       isValid = true;
       microsOfMinute = 0;
       offsetMinutes = 0;
+      halfDay = -1;
     }
 
     boolean read(String pattern) {
       for (int i = 0; isValid && i < pattern.length(); ) {
         char c = pattern.charAt(i++);
         if (c == '%') {
+          i += pattern.charAt(i) == '-' ? 1 : 0;
           readField(pattern.charAt(i++));
+        } else if (c == ' ' && isSql) {
+          int before = at;
+          skipSpace();
+          isValid = at > before || (i > 1 && pattern.charAt(i - 2) == ' ');
         } else {
           isValid = accept(c) || (c == ' ' && accept('T'));
         }
@@ -109,21 +148,33 @@ final class DatePattern {
       return isValid;
     }
 
+    void skipSpace() {
+      while (at < end && LenientText.isSpace(text[at])) {
+        at++;
+      }
+    }
+
     private void readField(char field) {
       switch (field) {
         case 'Y' -> year = number(4, 4, 1, 9999);
         case 'y' -> year = 1969 + (number(2, 2, 0, 99) + 31) % 100; // as POSIX says
         case 'm' -> month = number(1, 2, 1, 12);
-        case 'b', 'B' -> month = monthByName();
+        case 'b', 'B' -> month = 1 + name(Month.values(), field == 'B');
+        case 'a', 'A' -> {
+          int unused = name(DayOfWeek.values(), field == 'A');
+        }
+        case 'j' -> dayOfYear = number(1, 3, 1, 366);
         case 'd' -> day = number(1, 2, 1, 31);
         case 'H' -> hour = number(1, 2, 0, 23);
-        case 'I' -> hour = number(1, 2, 1, 12) % 12;
+        case 'I' -> hour = number(1, 2, 1, 12);
         case 'M' -> minute = number(2, 2, 0, 59);
-        case 'S' -> microsOfMinute = number(2, 2, 0, 59) * 1_000_000L + fraction();
+        case 'S' -> microsOfMinute = number(2, 2, 0, 59) * 1_000_000L + (isSql ? 0 : fraction());
+        case 'f', 'g' -> microsOfMinute += fractionDigits(field == 'f' ? 6 : 3);
+        case '%' -> isValid = accept('%');
         case 'p' -> {
           boolean isAfternoon = accept("PM");
           isValid = isAfternoon || accept("AM");
-          hour = hour % 12 + (isAfternoon ? 12 : 0);
+          halfDay = isAfternoon ? 12 : 0;
         }
         default -> offsetMinutes = offset();
       }
@@ -135,7 +186,7 @@ final class DatePattern {
       while (at - start < digitsMax && isDigit()) {
         value = 10 * value + text[at++] - '0';
       }
-      isValid &= at - start >= digitsMin && value >= min && value <= max;
+      isValid &= at - start >= (isSql ? 1 : digitsMin) && value >= min && value <= max;
       return value;
     }
 
@@ -151,19 +202,28 @@ final class DatePattern {
       return micros;
     }
 
-    private int monthByName() {
-      for (Month each : Month.values()) {
-        if (accept(each.name()) || accept(each.name().substring(0, 3))) {
-          return each.getValue();
+    private long fractionDigits(int digitsMax) {
+      int start = at;
+      long value = number(1, digitsMax, 0, 999_999);
+      return value * Decimals.power(6 - (at - start));
+    }
+
+    /** The index of a name. Files may have either form of it. */
+    private int name(Enum<?>[] all, boolean isFull) {
+      for (int i = 0; i < all.length; i++) {
+        String name = all[i].name();
+        if (((isFull || !isSql) && accept(name))
+            || (!(isFull && isSql) && accept(name.substring(0, 3)))) {
+          return i;
         }
       }
       isValid = false;
-      return 1;
+      return 0;
     }
 
     /** Reads Z, UTC, an offset or nothing. */
     private int offset() {
-      if (at == end || accept('Z') || accept(" UTC")) {
+      if ((at == end && !isSql) || accept('Z') || accept(" UTC")) {
         return 0;
       }
       int sign = accept('+') || accept(" +") ? 1 : accept('-') || accept(" -") ? -1 : 0;
@@ -177,7 +237,7 @@ final class DatePattern {
     }
 
     private boolean accept(char c) {
-      boolean isThere = at < end && text[at] == c;
+      boolean isThere = at < end && (text[at] & 0xff) == c;
       at += isThere ? 1 : 0;
       return isThere;
     }
@@ -194,12 +254,17 @@ final class DatePattern {
     }
 
     long micros() {
-      if (day > Month.of(month).length(Year.isLeap(year))) {
+      if (day > Month.of(month).length(Year.isLeap(year))
+          || dayOfYear > Year.of(year).length()
+          || (isSql && halfDay >= 0 && hour > 12)) {
         return INVALID;
       }
+      LocalDate date =
+          dayOfYear > 0 ? LocalDate.ofYearDay(year, dayOfYear) : LocalDate.of(year, month, day);
+      int hours = halfDay < 0 ? hour : hour % 12 + halfDay;
       long micros =
-          LocalDate.of(year, month, day).toEpochDay() * Times.DAY_MICROS
-              + (60L * hour + minute - offsetMinutes) * 60_000_000
+          date.toEpochDay() * Times.DAY_MICROS
+              + (60L * hours + minute - offsetMinutes) * 60_000_000
               + microsOfMinute;
       return Type.TIMESTAMP.holds(micros) ? micros : INVALID;
     }

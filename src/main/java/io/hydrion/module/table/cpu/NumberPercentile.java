@@ -1,0 +1,245 @@
+package io.hydrion.module.table.cpu;
+
+import io.hydrion.module.table.aggregate.Accumulator;
+import io.hydrion.module.table.data.ColumnBuilder;
+import io.hydrion.module.table.data.Doubles;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.Scratch;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.plan.AggregateCall;
+import io.hydrion.module.table.plan.SortKey;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/** A percentile of numbers or times. It selects the values that it needs, and sorts nothing. */
+final class NumberPercentile extends Accumulator {
+  /** Where a percentile lies among sorted values: at a rank, or a share of the way to the next. */
+  record Place(int rank, double share) {
+    static Place of(AggregateCall call, int n) {
+      // As a decimal: 0.28 of 25 values are 7, and not a little more.
+      Object parameter = Objects.requireNonNull(call.parameter()).value();
+      BigDecimal fraction = BigDecimal.valueOf((double) Objects.requireNonNull(parameter));
+      if (call.kind() == AggregateCall.Kind.PERCENTILE_DISC) {
+        BigDecimal count =
+            fraction.multiply(BigDecimal.valueOf(n)).setScale(0, RoundingMode.CEILING);
+        return new Place(Math.max(0, count.intValue() - 1), 0);
+      }
+      BigDecimal place = fraction.multiply(BigDecimal.valueOf(n - 1L));
+      int rank = place.intValue();
+      return new Place(rank, place.subtract(BigDecimal.valueOf(rank)).doubleValue());
+    }
+
+    double between(double value, double next) {
+      return value == next ? value : value * (1 - share) + next * share;
+    }
+  }
+
+  /**
+   * The values of a batch, as keys that sort like them. None is NULL.
+   *
+   * @param groups null if all are of group 0
+   */
+  private record Chunk(long[] keys, int @Nullable [] groups) {
+    int group(int i) {
+      return groups == null ? 0 : groups[i];
+    }
+  }
+
+  private static final int CHUNK_OVERHEAD = 64;
+
+  private final AggregateCall call;
+  private final Query query;
+  private final MemoryTracker memory;
+  private final List<Chunk> chunks = new ArrayList<>();
+
+  /** All bits of a key are inverted for a descending order. */
+  private final long inversion;
+
+  NumberPercentile(AggregateCall call, Query query) {
+    this.call = call;
+    this.query = query;
+    memory = MemoryTracker.of(query.memory());
+    inversion = call.order().stream().anyMatch(SortKey::descending) ? -1 : 0;
+  }
+
+  static boolean computes(AggregateCall call) {
+    return (call.kind() == AggregateCall.Kind.PERCENTILE_CONT
+            || call.kind() == AggregateCall.Kind.PERCENTILE_DISC)
+        && !call.distinct()
+        && call.type().storage() != Type.Storage.BYTES;
+  }
+
+  @Override
+  public void add(List<Vector> arguments, int @Nullable [] groups, int n, int known) {
+    Vector values = arguments.getFirst();
+    boolean isFloat = values.type().isFloat();
+    long[] keys = new long[n];
+    int[] of = groups == null ? null : new int[n];
+    int size = 0;
+    for (int row = 0; row < n; row++) {
+      if (!values.isNull(row)) {
+        if (of != null && groups != null) {
+          of[size] = groups[row];
+        }
+        keys[size++] =
+            inversion ^ (isFloat ? Doubles.order(values.doubles()[row]) : values.longs()[row]);
+      }
+    }
+    keep(keys, of, size);
+  }
+
+  private void keep(long[] keys, int @Nullable [] groups, int size) {
+    if (size > 0) {
+      memory.take(CHUNK_OVERHEAD + (groups == null ? 8L : 12L) * size);
+      chunks.add(
+          size == keys.length
+              ? new Chunk(keys, groups)
+              : new Chunk(
+                  Arrays.copyOf(keys, size), groups == null ? null : Arrays.copyOf(groups, size)));
+    }
+  }
+
+  @Override
+  public void merge(Accumulator other, int[] groups, int known) {
+    for (Chunk chunk : ((NumberPercentile) other).chunks) {
+      query.check();
+      if (chunk.groups == null && groups[0] == 0) {
+        keep(chunk.keys, null, chunk.keys.length);
+        continue;
+      }
+      long[] keys = new long[chunk.keys.length];
+      int[] of = new int[keys.length];
+      int size = 0;
+      for (int i = 0; i < keys.length; i++) {
+        keys[size] = chunk.keys[i];
+        of[size] = groups[chunk.group(i)];
+        size += of[size] >= 0 ? 1 : 0;
+      }
+      keep(keys, of, size);
+    }
+  }
+
+  @Override
+  public void finish(int known, ColumnBuilder to) {
+    memory.take(4L * known);
+    int[] ends = new int[known];
+    long[] keys = byGroup(ends);
+    for (int group = 0; group < known; group++) {
+      if (group % Scratch.ROWS == 0) {
+        query.check();
+      }
+      int start = group == 0 ? 0 : ends[group - 1];
+      if (start == ends[group]) {
+        to.appendNull();
+      } else {
+        percentile(keys, start, ends[group], to);
+      }
+    }
+  }
+
+  /** All keys, group after group; {@code ends} gets the position behind each group. */
+  private long[] byGroup(int[] ends) {
+    long total = chunks.stream().mapToLong(chunk -> chunk.keys.length).sum();
+    if (total > Integer.MAX_VALUE - Scratch.ROWS) {
+      throw new TableException(TableException.Reason.MEMORY, "a percentile has too many values");
+    }
+    memory.take(8 * total);
+    long[] all = MemoryTracker.allocate(8 * total, () -> new long[(int) total]);
+    for (Chunk chunk : chunks) {
+      if (chunk.groups == null) {
+        ends[0] += chunk.keys.length;
+      } else {
+        for (int group : chunk.groups) {
+          ends[group]++;
+        }
+      }
+    }
+    for (int group = 0, start = 0; group < ends.length; group++) {
+      int count = ends[group];
+      ends[group] = start;
+      start += count;
+    }
+    for (Chunk chunk : chunks) {
+      query.check();
+      if (chunk.groups == null) {
+        System.arraycopy(chunk.keys, 0, all, ends[0], chunk.keys.length);
+        ends[0] += chunk.keys.length;
+      } else {
+        for (int i = 0; i < chunk.keys.length; i++) {
+          all[ends[chunk.groups[i]]++] = chunk.keys[i];
+        }
+      }
+    }
+    return all;
+  }
+
+  private void percentile(long[] keys, int start, int end, ColumnBuilder to) {
+    Place place = Place.of(call, end - start);
+    int at = start + place.rank;
+    select(keys, start, end, at);
+    long key = keys[at] ^ inversion;
+    if (!call.type().isFloat()) {
+      to.append(key);
+    } else if (place.share == 0) {
+      to.append(Doubles.value(key));
+    } else {
+      long next = Long.MAX_VALUE;
+      for (int i = at + 1; i < end; i++) {
+        next = Math.min(next, keys[i]);
+      }
+      to.append(place.between(Doubles.value(key), Doubles.value(next ^ inversion)));
+    }
+  }
+
+  /**
+   * Quickselect: puts the key that belongs at a position there, and no smaller one behind it. The
+   * pivots are random, so no input is slow; the result does not depend on them.
+   */
+  private void select(long[] keys, int from, int to, int wanted) {
+    int start = from;
+    int end = to;
+    while (end - start > 1) {
+      if (end - start > Scratch.ROWS) {
+        query.check();
+      }
+      long pivot = keys[ThreadLocalRandom.current().nextInt(start, end)];
+      int below = partition(keys, start, end, pivot);
+      if (wanted < below) {
+        end = below;
+      } else if (below > start) {
+        start = below;
+      } else { // the pivot is the smallest key, and there may be many like it
+        start = pivot == Long.MAX_VALUE ? end : partition(keys, start, end, pivot + 1);
+        if (wanted < start) {
+          return;
+        }
+      }
+    }
+  }
+
+  /** Moves the keys below a pivot to the front, without branches, and returns where they end. */
+  private static int partition(long[] keys, int start, int end, long pivot) {
+    int below = start;
+    for (int i = start; i < end; i++) {
+      long key = keys[i];
+      keys[i] = keys[below];
+      keys[below] = key;
+      below += key < pivot ? 1 : 0;
+    }
+    return below;
+  }
+
+  @Override
+  public void release() {
+    chunks.clear();
+    memory.releaseAll();
+  }
+}

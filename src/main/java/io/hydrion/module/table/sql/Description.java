@@ -1,0 +1,109 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.Column;
+import io.hydrion.module.table.Rows;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.plan.Explain;
+import io.hydrion.module.table.plan.Optimizer;
+import io.hydrion.module.table.plan.Plan;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Function;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** A DESCRIBE or an EXPLAIN, whose rows are about a table or a query. */
+final class Description {
+  private static final Pattern KEYWORD = Pattern.compile("(?i)DESC|DESCRIBE|EXPLAIN");
+
+  private final boolean explains;
+
+  /** The statement with blanks for its first word, so that errors name the right place. */
+  private final String query;
+
+  /** The only word behind the first, or null. */
+  private final @Nullable String table;
+
+  private Description(boolean explains, String query, @Nullable String table) {
+    this.explains = explains;
+    this.query = query;
+    this.table = table;
+  }
+
+  /** Null for a statement of another kind. */
+  static @Nullable Description of(String text) {
+    List<MatchResult> words =
+        ChangeParser.TOKEN
+            .matcher(text)
+            .results()
+            .filter(token -> token.start("blank") < 0 && !token.group().equals(";"))
+            .limit(3)
+            .toList();
+    if (words.isEmpty() || !KEYWORD.matcher(words.getFirst().group()).matches()) {
+      return null;
+    }
+    MatchResult first = words.getFirst();
+    return new Description(
+        first.group().equalsIgnoreCase("EXPLAIN"),
+        text.substring(0, first.start())
+            + " ".repeat(first.group().length())
+            + text.substring(first.end()),
+        words.size() == 2 ? words.getLast().group() : null);
+  }
+
+  /**
+   * Its rows.
+   *
+   * @param planner plans a query
+   */
+  Plan plan(List<Plan.Scan> tables, Function<String, Plan> planner) {
+    if (explains) {
+      Rows rows = new Rows(Schema.builder().column("plan", Type.TEXT).build());
+      Explain.explain(Optimizer.optimize(planner.apply(query)))
+          .lines()
+          .forEach(line -> rows.column(0).appendValue(Bytes.utf8(line)));
+      return scan(rows);
+    }
+    Rows rows =
+        new Rows(
+            Schema.builder()
+                .column("column_name", Type.TEXT)
+                .column("column_type", Type.TEXT)
+                .column("null", Type.TEXT)
+                .build());
+    if (table == null) {
+      planner.apply(query).fields().forEach(field -> add(rows, field.name(), field.type(), true));
+    } else {
+      for (Column column : find(table, tables).schema().columns()) {
+        add(rows, column.name(), column.type(), column.nullable());
+      }
+    }
+    return scan(rows);
+  }
+
+  private static Plan.Scan find(String word, List<Plan.Scan> tables) {
+    String name = ChangeParser.isQuoted(word, '"') ? ChangeParser.unquoted(word) : word;
+    return tables.stream()
+        .filter(scan -> scan.name().equalsIgnoreCase(name))
+        .max(Comparator.comparing(scan -> scan.name().equals(name)))
+        .orElseThrow(
+            () ->
+                TableException.invalid(
+                    "'%s' is not among the keys of the query", Printable.abbreviate(name, 100)));
+  }
+
+  private static void add(Rows rows, String name, Type type, boolean nullable) {
+    rows.addTexts(
+        Bytes.utf8(name), Bytes.utf8(type.toString()), Bytes.utf8(nullable ? "YES" : "NO"));
+  }
+
+  private static Plan scan(Rows rows) {
+    return new Plan.Scan("description", Table.empty(rows.schema()).with(rows));
+  }
+}

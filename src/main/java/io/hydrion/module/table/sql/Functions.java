@@ -1,0 +1,288 @@
+package io.hydrion.module.table.sql;
+
+import static org.apache.calcite.sql.type.SqlTypeName.BIGINT;
+import static org.apache.calcite.sql.type.SqlTypeName.DOUBLE;
+import static org.apache.calcite.sql.type.SqlTypeName.TIMESTAMP;
+import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
+
+import io.hydrion.module.table.data.Comparison;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Branch;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.expression.RowFunction;
+import io.hydrion.module.table.expression.RowFunctions;
+import java.math.BigDecimal;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlBasicFunction;
+import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.SqlOperatorBinding;
+import org.apache.calcite.sql.fun.SqlLibraryOperators;
+import org.apache.calcite.sql.type.InferTypes;
+import org.apache.calcite.sql.type.OperandTypes;
+import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlOperandCountRanges;
+import org.apache.calcite.sql.type.SqlOperandTypeChecker;
+import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The table of SQL's scalar functions: what Calcite is told of each, and the expression that a call
+ * becomes. It includes all {@link RowFunctions}.
+ */
+final class Functions {
+  /** Builds the expression of a call from those of its arguments. */
+  interface Translation {
+    Expression of(List<Expression> a);
+  }
+
+  /**
+   * A function.
+   *
+   * @param operator null if Calcite's standard one will do
+   */
+  private record Row(@Nullable SqlOperator operator, Translation translation) {}
+
+  /** By upper-case names. Not changed once the class is initialised. */
+  private static final Map<String, Row> ROWS = new HashMap<>();
+
+  static {
+    RowFunctions.ALL.forEach(Functions::add);
+    addNumbers();
+    addTexts();
+    addTimes();
+  }
+
+  private Functions() {}
+
+  private static void addNumbers() {
+    standard("ABS ROUND SQRT EXP LN LOG10 POWER");
+    add(Operators.DIVIDE, call(Function.DIVIDE));
+    add(Operators.REMAINDER, call(Function.MODULO));
+    add(
+        SqlBasicFunction.create("MOD", Operators.REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
+            .withOperandTypeInference(InferTypes.FIRST_KNOWN),
+        call(Function.MODULO));
+    add(
+        SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
+        a -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64));
+    add("POW", call(Function.POWER), ReturnTypes.DOUBLE, 2, DOUBLE, DOUBLE);
+    add("LOG", Functions::log, ReturnTypes.DOUBLE_FORCE_NULLABLE, 1, DOUBLE, DOUBLE);
+    add("TRUNC", Functions::trunc, ReturnTypes.ARG0, 1, DOUBLE, BIGINT);
+    add(extreme("GREATEST"), Expressions::greatest);
+    add(extreme("LEAST"), Expressions::least);
+  }
+
+  private static void addTexts() {
+    SqlReturnTypeInference text = ReturnTypes.VARCHAR;
+    SqlReturnTypeInference truth = ReturnTypes.BOOLEAN;
+    standard("LOWER UPPER SUBSTRING REPLACE");
+    standard("CHAR_LENGTH", call(Function.LENGTH));
+    standard("CHARACTER_LENGTH", call(Function.LENGTH));
+    standard("POSITION", a -> Expressions.call(Function.STRPOS, a.reversed()));
+    add(SqlLibraryOperators.LENGTH, call(Function.LENGTH));
+    add(SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL, call(Function.CONCAT));
+    add(SqlLibraryOperators.STARTS_WITH, call(Function.STARTS_WITH));
+    add(SqlLibraryOperators.ENDS_WITH, call(Function.ENDS_WITH));
+    add(part("LEFT", OperandTypes.STRING_INTEGER), call(Function.LEFT));
+    add(part("RIGHT", OperandTypes.STRING_INTEGER), call(Function.RIGHT));
+    add(part("SUBSTR", OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER), call(Function.SUBSTRING));
+    add(
+        part("CONCAT_WS", OperandTypes.variadic(SqlOperandCountRanges.from(2))),
+        Functions::concatWithSeparator);
+    add("LEN", call(Function.LENGTH), ReturnTypes.BIGINT, 1, VARCHAR);
+    add("STRLEN", Functions::bytes, ReturnTypes.BIGINT, 1, VARCHAR);
+    add("INSTR", call(Function.STRPOS), ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR);
+    add("LPAD", padding("LPAD"), text, 2, VARCHAR, BIGINT, VARCHAR);
+    add("RPAD", padding("RPAD"), text, 2, VARCHAR, BIGINT, VARCHAR);
+    add("REGEXP_LIKE", call(Function.REGEXP_MATCHES), truth, 2, VARCHAR, VARCHAR, VARCHAR);
+    add(Function.LTRIM, text, 1, VARCHAR, VARCHAR);
+    add(Function.RTRIM, text, 1, VARCHAR, VARCHAR);
+    add(Function.STRPOS, ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR);
+    add(Function.CONTAINS, truth, 2, VARCHAR, VARCHAR);
+    add(Function.SPLIT_PART, text, 3, VARCHAR, VARCHAR, BIGINT);
+    add(Function.REGEXP_MATCHES, truth, 2, VARCHAR, VARCHAR, VARCHAR);
+    add(Function.REGEXP_FULL_MATCH, truth, 2, VARCHAR, VARCHAR, VARCHAR);
+    add(Function.REGEXP_EXTRACT, text, 2, VARCHAR, VARCHAR, BIGINT, VARCHAR);
+    add(Function.REGEXP_REPLACE, text, 3, VARCHAR, VARCHAR, VARCHAR, VARCHAR);
+  }
+
+  private static void addTimes() {
+    add(Operators.DATE_TRUNC, a -> TimeFunctions.truncate(unit(a), a.get(1)));
+    add(Operators.DATE_PART, a -> TimeFunctions.extract(unit(a), a.get(1)));
+    add(Operators.TIMESTAMPADD, a -> TimeFunctions.add(unit(a), a.get(1), a.get(2)));
+    add(Operators.EPOCH_OF_MINUS, a -> TimeFunctions.epochOfMinus(a.get(0), a.get(1)));
+    add(Operators.TIME_BUCKET, a -> TimeFunctions.bucket(a.get(0), a.get(1)));
+    Translation whole = a -> TimeFunctions.difference(unit(a), a.get(1), a.get(2));
+    Translation begun = a -> TimeFunctions.boundaries(unit(a), a.get(1), a.get(2));
+    add(Operators.TIMESTAMPDIFF, whole);
+    add(Operators.difference("DATE_SUB"), whole);
+    add(Operators.difference("DATE_DIFF"), begun);
+    add(Operators.difference("DATEDIFF"), begun);
+    add("DATE", a -> Expressions.cast(a.getFirst(), Type.DATE), ReturnTypes.DATE, 1, TIMESTAMP);
+    add("LAST_DAY", a -> TimeFunctions.lastDay(a.getFirst()), ReturnTypes.DATE, 1, TIMESTAMP);
+    add(
+        SqlBasicFunction.create(
+            "EPOCH_MS", Functions::epochMillisType, OperandTypes.DATETIME.or(OperandTypes.INTEGER)),
+        a -> TimeFunctions.epochMillis(a.getFirst()));
+    add("WEEKOFYEAR", field("WEEK"), ReturnTypes.BIGINT, 1, TIMESTAMP);
+    add("WEEKDAY", field("DOW"), ReturnTypes.BIGINT, 1, TIMESTAMP);
+    for (String unit : List.of("DAY", "ISODOW", "ISOYEAR")) {
+      add(unit, field(unit), ReturnTypes.BIGINT, 1, TIMESTAMP);
+    }
+  }
+
+  // ---- rows
+
+  private static void standard(String names) {
+    for (String name : names.split(" ", -1)) {
+      standard(name, call(Function.valueOf(name)));
+    }
+  }
+
+  private static void standard(String name, Translation translation) {
+    ROWS.put(name, new Row(null, translation));
+  }
+
+  private static void add(SqlOperator operator, Translation translation) {
+    ROWS.put(operator.getName(), new Row(operator, translation));
+  }
+
+  private static void add(
+      String name,
+      Translation translation,
+      SqlReturnTypeInference type,
+      int required,
+      SqlTypeName... operands) {
+    add(Operators.function(name, type, required, operands), translation);
+  }
+
+  private static void add(
+      Function function, SqlReturnTypeInference type, int required, SqlTypeName... operands) {
+    add(function.name(), call(function), type, required, operands);
+  }
+
+  private static void add(RowFunction function) {
+    add(
+        function.name(),
+        function::call,
+        call -> ((SqlTypes) call.getTypeFactory()).of(function.type(), true),
+        function.parameters().size(),
+        function.parameters().stream().map(SqlTypes::name).toArray(SqlTypeName[]::new));
+  }
+
+  private static SqlOperator part(String name, SqlOperandTypeChecker operands) {
+    return SqlBasicFunction.create(name, ReturnTypes.VARCHAR_NULLABLE, operands);
+  }
+
+  private static SqlOperator extreme(String name) {
+    return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
+        .withOperandTypeInference(InferTypes.FIRST_KNOWN);
+  }
+
+  private static RelDataType epochMillisType(SqlOperatorBinding call) {
+    boolean isTime = SqlTypeUtil.isDatetime(call.getOperandType(0));
+    return ((SqlTypes) call.getTypeFactory()).of(isTime ? Type.I64 : Type.TIMESTAMP, true);
+  }
+
+  /** The operators that Calcite must be told of. */
+  static Stream<SqlOperator> operators() {
+    return ROWS.values().stream().flatMap(row -> Stream.ofNullable(row.operator));
+  }
+
+  /** The translation of the function with an upper-case name, if there is one. */
+  static @Nullable Translation find(String name) {
+    Row row = ROWS.get(name);
+    return row == null ? null : row.translation;
+  }
+
+  // ---- translations
+
+  private static Translation call(Function function) {
+    return a -> Expressions.call(function, a);
+  }
+
+  private static Translation field(String unit) {
+    return a -> TimeFunctions.extract(unit, a.getFirst());
+  }
+
+  private static String unit(List<Expression> a) {
+    return TimeFunctions.unit(a.getFirst());
+  }
+
+  private static Expression bytes(List<Expression> a) {
+    return Expressions.call(Function.LENGTH, Expressions.cast(a.getFirst(), Type.BYTES));
+  }
+
+  /** Pads with blanks by default. */
+  private static Translation padding(String name) {
+    RowFunction pad = RowFunctions.find(name).orElseThrow();
+    return a -> pad.call(a.get(0), a.get(1), a.size() > 2 ? a.get(2) : Expressions.literal(" "));
+  }
+
+  /** To the base that comes first, or to 10. */
+  private static Expression log(List<Expression> a) {
+    Expression decimal = Expressions.call(Function.LOG10, a.getLast());
+    return a.size() == 1
+        ? decimal
+        : Expressions.call(
+            Function.DIVIDE, decimal, Expressions.call(Function.LOG10, a.getFirst()));
+  }
+
+  /** Rounds towards zero, to a constant number of digits after the point. */
+  private static Expression trunc(List<Expression> a) {
+    Expression value = Expressions.repeated(a.getFirst());
+    Expression digits = a.size() == 1 ? Expressions.literal(0) : Rewriter.fold(a.get(1));
+    if (!(digits instanceof Literal constant)
+        || !constant.type().isInteger()
+        || !(constant.value() instanceof Long n)
+        || n < 0
+        || n > Type.MAX_PRECISION) {
+      throw TableException.invalid(
+          "TRUNC needs a constant number of digits, 0 to %d", Type.MAX_PRECISION);
+    }
+    if (value.type().isFloat()) {
+      Expression factor = Expressions.literal(Math.pow(10, n.doubleValue()));
+      Expression scaled = Expressions.call(Function.MULTIPLY, value, factor);
+      // From 2^52 on there is no fraction, and the product might overflow.
+      Expression size = Expressions.call(Function.ABS, value);
+      Expression isWhole =
+          Expressions.compare(Comparison.GREATER, size, Expressions.literal(0x1p52));
+      Expression isNegative = Expressions.compare(Comparison.LESS, value, Expressions.literal(0));
+      Expression whole =
+          Expressions.choose(
+              List.of(new Branch(isNegative, Expressions.call(Function.CEIL, scaled))),
+              Expressions.call(Function.FLOOR, scaled));
+      return Expressions.choose(
+          List.of(new Branch(isWhole, value)), Expressions.call(Function.DIVIDE, whole, factor));
+    }
+    if (n >= value.type().scale()) {
+      return value;
+    }
+    Expression step = Expressions.literal(BigDecimal.valueOf(1, n.intValue()));
+    Expression rest = Expressions.call(Function.MODULO, value, step);
+    return Expressions.call(
+        Function.ROUND, Expressions.call(Function.SUBTRACT, value, rest), digits);
+  }
+
+  /** Puts the separator before each value that is not NULL, and cuts off the first one. */
+  private static Expression concatWithSeparator(List<Expression> a) {
+    Expression separator = Expressions.cast(a.getFirst(), Type.TEXT);
+    List<Expression> parts =
+        a.stream().skip(1).map(value -> Expressions.concat(List.of(separator, value))).toList();
+    Expression start =
+        Expressions.call(
+            Function.ADD, Expressions.call(Function.LENGTH, separator), Expressions.literal(1));
+    return Expressions.call(Function.SUBSTRING, Expressions.call(Function.CONCAT, parts), start);
+  }
+}

@@ -1,0 +1,212 @@
+package io.hydrion.module.table.sql;
+
+import io.hydrion.module.table.RowGroup;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.Table;
+import io.hydrion.module.table.TableSnapshot;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Times;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Vector;
+import io.hydrion.module.table.encoding.Segment;
+import io.hydrion.module.table.expression.Expression;
+import io.hydrion.module.table.expression.Expression.Literal;
+import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.expression.Function;
+import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.plan.Plan;
+import java.math.BigInteger;
+import java.time.LocalDateTime;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.LongStream;
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlBasicCall;
+import org.apache.calcite.sql.SqlFunction;
+import org.apache.calcite.sql.SqlFunctionCategory;
+import org.apache.calcite.sql.SqlKind;
+import org.apache.calcite.sql.SqlLiteral;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.SqlOperator;
+import org.apache.calcite.sql.SqlOperatorBinding;
+import org.apache.calcite.sql.SqlTableFunction;
+import org.apache.calcite.sql.parser.SqlParserPos;
+import org.apache.calcite.sql.type.OperandTypes;
+import org.apache.calcite.sql.type.ReturnTypes;
+import org.apache.calcite.sql.type.SqlOperandCountRanges;
+import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeName;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The table functions GENERATE_SERIES, and RANGE, which leaves out its end. Calcite sees up to
+ * three integers, or two times and the months and microseconds of a step. One instance makes the
+ * series of one statement.
+ */
+final class Series {
+  static final List<SqlOperator> OPERATORS =
+      List.of(new Operator("GENERATE_SERIES"), new Operator("RANGE"));
+
+  private static final int TIME_OPERANDS = 4;
+
+  /** The rows of all series of a statement. */
+  private static final long ROWS_MAX = 100_000_000;
+
+  /** A row's number is the sum of two columns, so that full row groups can share the long one. */
+  private static final Schema NUMBERS =
+      Schema.builder().column("first", Type.I64).column("offset", Type.I64).build();
+
+  private long rowsLeft = ROWS_MAX;
+
+  private static final class Operator extends SqlFunction implements SqlTableFunction {
+    Operator(String name) {
+      super(
+          name,
+          SqlKind.OTHER_FUNCTION,
+          ReturnTypes.CURSOR,
+          (call, result, inferred) -> {
+            for (int i = 0; i < inferred.length; i++) {
+              inferred[i] = type(call, i < 2);
+            }
+          },
+          OperandTypes.variadic(SqlOperandCountRanges.between(1, TIME_OPERANDS)),
+          SqlFunctionCategory.SYSTEM);
+    }
+
+    private static RelDataType type(SqlOperatorBinding call, boolean isValue) {
+      boolean isTime = isValue && call.getOperandCount() == TIME_OPERANDS;
+      return call.getTypeFactory()
+          .createSqlType(isTime ? SqlTypeName.TIMESTAMP : SqlTypeName.BIGINT);
+    }
+
+    @Override
+    public SqlReturnTypeInference getRowTypeInference() {
+      return call ->
+          call.getTypeFactory()
+              .builder()
+              .add(getName().toLowerCase(Locale.ROOT), type(call, true))
+              .build();
+    }
+  }
+
+  static boolean isName(String word) {
+    return OPERATORS.stream().anyMatch(own -> own.getName().equalsIgnoreCase(word));
+  }
+
+  /** Splits the interval of a parsed series; null for any other call. */
+  static @Nullable SqlNode rewrite(SqlBasicCall call, SqlNode parent) {
+    String name = call.getOperator().getName();
+    if (!isName(name)) {
+      return null;
+    }
+    if (parent.getKind() != SqlKind.COLLECTION_TABLE) {
+      throw TableException.invalid("a series is a table: write SELECT * FROM %s(...)", name);
+    }
+    if (call.operandCount() > 3) {
+      throw wrongArguments();
+    }
+    Interval step = call.operandCount() == 3 ? Interval.of(call.operand(2)) : null;
+    if (step == null) {
+      return null;
+    }
+    SqlParserPos position = call.getParserPosition();
+    SqlNode zero = SqlLiteral.createExactNumeric("0", position);
+    SqlNode months = step.months();
+    boolean isMonths = step.days() == null && step.micros() == null;
+    return call.getOperator()
+        .createCall(
+            position,
+            call.operand(0),
+            call.operand(1),
+            months == null ? zero : months,
+            isMonths ? zero : step.length());
+  }
+
+  private static TableException wrongArguments() {
+    return TableException.invalid(
+        "a series takes constants that are not NULL: up to three integers, or two times and an"
+            + " INTERVAL");
+  }
+
+  /** The rows of a call. */
+  Plan of(SqlOperator function, List<Expression> a) {
+    boolean isTime = a.size() == TIME_OPERANDS;
+    Type type = isTime ? Type.TIMESTAMP : Type.I64;
+    long start = a.size() == 1 ? 0 : constant(a.getFirst(), type);
+    long end = constant(a.get(a.size() == 1 ? 0 : 1), type);
+    long months = isTime ? constant(a.get(2), Type.I64) : 0;
+    long step = months != 0 ? months : a.size() > 2 ? constant(a.getLast(), Type.I64) : 1;
+    if (step == 0) {
+      throw TableException.invalid("the step of a series can't be 0");
+    }
+    BigInteger last =
+        BigInteger.valueOf(end)
+            .subtract(
+                BigInteger.valueOf(function.getName().equals("RANGE") ? Long.signum(step) : 0));
+    BigInteger distance = last.subtract(BigInteger.valueOf(start));
+    boolean isEmpty = distance.signum() == -Long.signum(step);
+    if (months != 0) {
+      distance = BigInteger.valueOf(monthsBetween(start, last.longValue()));
+    }
+    Plan numbers =
+        numbers(
+            isEmpty
+                ? BigInteger.ZERO
+                : distance.divide(BigInteger.valueOf(step)).add(BigInteger.ONE));
+    Expression shift =
+        Expressions.call(
+            Function.MULTIPLY,
+            Expressions.call(Function.ADD, numbers.columns()),
+            Expressions.literal(step));
+    Function add =
+        months != 0 ? Function.ADD_MONTHS : isTime ? Function.ADD_MICROSECONDS : Function.ADD;
+    return new Plan.Project(
+        numbers,
+        List.of(Expressions.call(add, new Literal(type, start), shift)),
+        List.of(function.getName().toLowerCase(Locale.ROOT)));
+  }
+
+  private static long constant(Expression e, Type type) {
+    boolean fits = type.isInteger() ? e.type().isInteger() : !e.type().isNumber();
+    if (fits
+        && Rewriter.fold(Expressions.cast(e, type)) instanceof Literal constant
+        && constant.value() instanceof Long value) {
+      return value;
+    }
+    throw wrongArguments();
+  }
+
+  /** From a later day, DuckDB and PostgreSQL would stay on the 28th once they pass February. */
+  private static long monthsBetween(long start, long last) {
+    LocalDateTime first = Times.dateTime(start);
+    if (first.getDayOfMonth() > 28) {
+      throw TableException.invalid("a series of months can't start after the 28th: use LAST_DAY");
+    }
+    return ChronoUnit.MONTHS.between(first, Times.dateTime(last));
+  }
+
+  /** A table of the numbers from 0, which takes next to no memory. */
+  private Plan numbers(BigInteger count) {
+    if (count.compareTo(BigInteger.valueOf(rowsLeft)) > 0) {
+      throw TableException.invalid("the series of a statement have at most %d rows", ROWS_MAX);
+    }
+    long rows = count.longValue();
+    rowsLeft -= rows;
+    List<RowGroup> groups = new ArrayList<>();
+    Segment offsets = null;
+    for (long first = 0; first < rows; first += RowGroup.ROWS) {
+      int size = (int) Math.min(RowGroup.ROWS, rows - first);
+      if (offsets == null || offsets.size() != size) {
+        offsets =
+            Segment.encode(
+                Vector.ofLongs(Type.I64, size, LongStream.range(0, size).toArray(), null));
+      }
+      List<Segment> segments = List.of(Segment.repeated(first, size), offsets);
+      groups.add(
+          new RowGroup(first, size, NUMBERS.version(), List.of(0, 1), segments, new long[0], size));
+    }
+    return new Plan.Scan("series", Table.of(new TableSnapshot(NUMBERS, groups)));
+  }
+}
