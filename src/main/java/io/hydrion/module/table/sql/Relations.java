@@ -217,7 +217,7 @@ final class Relations {
       if (call.getAggregation().getKind() == SqlKind.GROUPING) {
         long missing = 0;
         for (int column : call.getArgList()) {
-          missing = 2 * missing + (group.get(column) ? 0 : 1);
+          missing = 2 * missing + (group.get(key(aggregate, column, input)) ? 0 : 1);
         }
         columns.add(Expressions.literal(missing));
         continue;
@@ -242,12 +242,32 @@ final class Relations {
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 
+  /** The key that an argument of GROUPING repeats. Calcite misses it if it has a cast. */
+  private static int key(Aggregate aggregate, int argument, Plan input) {
+    if (aggregate.getGroupSet().get(argument)) {
+      return argument;
+    }
+    List<Expression> sources = sources(input);
+    List<Integer> keys =
+        aggregate.getGroupSet().asList().stream()
+            .filter(key -> sources.get(key).equals(sources.get(argument)))
+            .toList();
+    if (keys.size() != 1) {
+      throw TableException.invalid("GROUPING can't take this expression: name it in a subquery");
+    }
+    return keys.getFirst();
+  }
+
+  /** The expressions that a plan's columns are computed by. */
+  private static List<Expression> sources(Plan input) {
+    return input instanceof Plan.Project project ? project.expressions() : input.columns();
+  }
+
   private static AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
     List<Expression> a = new ArrayList<>();
     call.getArgList().forEach(column -> a.add(input.column(column)));
     List<SortKey> order = keys(call.getCollation(), input);
-    List<Expression> sources =
-        input instanceof Plan.Project project ? project.expressions() : input.columns();
+    List<Expression> sources = sources(input);
     if (call.isDistinct()
         && call.getCollation().getKeys().stream()
             .anyMatch(key -> !sources.get(key).equals(sources.get(call.getArgList().getFirst())))) {

@@ -90,6 +90,7 @@ class DialectTest {
         "SELECT a, b, (SELECT COUNT(*) FROM u WHERE c < t.b - t.a OR t.a IS NULL) FROM t"
             + " GROUP BY ROLLUP(b, a) ORDER BY 1, 2",
         "SELECT a ISNULL, a + 1 NOTNULL AS notnull FROM u",
+        "SELECT GROUPING(a, b::TEXT) FROM t GROUP BY ROLLUP(a, b::TEXT) ORDER BY 1",
         "SELECT (a + 1) || '//', a * 2 || '' FROM t ORDER BY a -- //",
         "SELECT 'ｚ' < '😁', '😀' BETWEEN 'ｚ' AND '😁'",
         "SELECT TIMESTAMP '1969-12-31T10:00:00.25', TIMESTAMP '2024-01-01 10:00'",

@@ -108,8 +108,8 @@ N ~ SIN(#)
 N ~ COS(#)
 N ~ TAN(#)
 N ~ COT(ABS(#) + 0.5)
-N ~ ASIN(# % 7 / 7)
-N ~ ACOS(# % 7 / 7)
+N ~ ASIN(#::DOUBLE % 7 / 7)
+N ~ ACOS(#::DOUBLE % 7 / 7)
 N ~ ATAN(#)
 N ~ ATAN2(# + 0.125, §)
 N ~ SINH(# % 9)
@@ -762,7 +762,9 @@ TIME I64 DATE_SUB('week', #, DATE '2000-01-01')
       }
       case 2 -> {
         // Of equally frequent values, DuckDB takes the one that it meets first.
-        String list = "LIST_MODE(LIST_SORT(LIST(" + of.sql + ")" + end + "))";
+        String list =
+            "LIST_MIN([{n: -e.value::BIGINT, v: e.key} FOR e IN MAP_ENTRIES(HISTOGRAM(%s)%s)]).v"
+                .formatted(of.sql, end);
         yield new Value(either("MODE(" + of.sql + ")" + end, list), of.kind, true);
       }
       case 3 -> {
