@@ -76,7 +76,7 @@ class ArchitectureTest {
       words(
           """
           json json.path json.service sketch sketch.command
-          table.data table.encoding table table.expression table.plan table.sql table.aggregate
+          table.data table.encoding table table.expression table.plan table.sql.text table.sql table.aggregate
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
           event.command event.tool

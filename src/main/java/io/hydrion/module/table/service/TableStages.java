@@ -12,7 +12,7 @@ import io.hydrion.module.table.plan.AggregateCall.Kind;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.sql.Sql;
-import io.hydrion.module.table.sql.SqlChange;
+import io.hydrion.module.table.sql.text.SqlChange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -2,6 +2,7 @@ package io.hydrion.module.table.sql;
 
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expressions;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.Bytes;
 import java.text.CollationKey;
 import java.text.Collator;

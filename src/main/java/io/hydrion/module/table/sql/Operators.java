@@ -6,6 +6,7 @@ import static org.apache.calcite.sql.type.SqlTypeName.VARCHAR;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.sql.text.SourceText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -127,7 +128,7 @@ final class Operators implements SqlOperatorTable {
   /** That of a DECIMAL without digits, as in DuckDB. Calcite would round to integers. */
   private static final int DEFAULT_SCALE = 3;
 
-  /** Those that are not among {@link Functions} or {@link Aggregates}. */
+  /** Those that are not among {@link ScalarFunctions} or {@link Aggregates}. */
   private static final List<SqlOperator> OWN =
       List.of(
           TRY_CAST,
@@ -278,7 +279,10 @@ final class Operators implements SqlOperatorTable {
 
   private static Stream<SqlOperator> own() {
     return Stream.of(
-            OWN.stream(), Functions.operators(), Aggregates.OWN.stream(), Series.OPERATORS.stream())
+            OWN.stream(),
+            ScalarFunctions.operators(),
+            Aggregates.OWN.stream(),
+            Series.OPERATORS.stream())
         .flatMap(some -> some);
   }
 

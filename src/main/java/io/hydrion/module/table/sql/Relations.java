@@ -18,6 +18,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.JoinKind;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.plan.WindowCall;
+import io.hydrion.module.table.sql.text.SourceText;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -9,6 +9,7 @@ import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
 import io.hydrion.module.table.expression.Function;
 import io.hydrion.module.table.expression.Rewriter;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.util.ArrayDeque;
@@ -214,7 +215,7 @@ final class Scalars {
   /** Functions that Calcite knows by name only. */
   private Expression named(RexCall call, List<Expression> a) {
     String name = call.getOperator().getName().toUpperCase(Locale.ROOT);
-    if (Functions.find(name) instanceof Functions.Translation function) {
+    if (ScalarFunctions.find(name) instanceof ScalarFunctions.Translation function) {
       return function.of(a);
     }
     return switch (name) {

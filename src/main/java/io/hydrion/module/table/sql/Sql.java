@@ -6,6 +6,9 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.text.Description;
+import io.hydrion.module.table.sql.text.Parameterized;
+import io.hydrion.module.table.sql.text.SourceText;
 import io.hydrion.util.DeferredJars;
 import io.hydrion.util.OptionalDependency;
 import java.util.HashMap;
@@ -15,8 +18,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
 public final class Sql {
-  /** The longest statement, in characters. */
-  public static final int LENGTH_MAX = 1 << 16;
 
   private static final int STATEMENTS_MAX = 256;
 
@@ -58,7 +59,7 @@ public final class Sql {
    */
   public static Plan plan(
       String text, List<Scan> tables, List<String> parameters, long now, Runnable check) {
-    checkLength(text);
+    SourceText.checkLength(text);
     Description description = Description.of(text);
     return description == null
         ? planQuery(text, tables, parameters, now, check)
@@ -93,12 +94,6 @@ public final class Sql {
     Map<String, Scan> scans = new HashMap<>();
     tables.forEach(table -> scans.put(table.name(), table));
     return scans;
-  }
-
-  static void checkLength(String text) {
-    if (text.length() > LENGTH_MAX) {
-      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
-    }
   }
 
   private static Key key(String text, List<Scan> tables) {

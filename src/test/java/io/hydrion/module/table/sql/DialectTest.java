@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.plan.Field;
+import io.hydrion.module.table.sql.text.SqlChange;
 import java.sql.SQLException;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -232,7 +233,7 @@ class DialectTest {
 
   @Test
   void twoSlashes_doNotCutOffTheConditionOfAChange() {
-    assertThatThrownBy(() -> new ChangeParser("DELETE FROM t WHERE a < 9 // 2", List.of()).parse())
+    assertThatThrownBy(() -> SqlChange.parse("DELETE FROM t WHERE a < 9 // 2", List.of()))
         .hasMessageContaining("neither a comment");
   }
 

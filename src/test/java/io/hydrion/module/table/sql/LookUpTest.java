@@ -15,6 +15,7 @@ import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.module.table.sql.text.Parameterized;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;

@@ -350,7 +350,7 @@ class SqlTest {
       },
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
       {"SELECT 1 FROM people GROUP BY CUBE(" + "id, ".repeat(30) + "id)", "256 ways"},
-      {"SELECT id" + " ".repeat(Sql.LENGTH_MAX), "at most 65536 characters"},
+      {"SELECT id" + " ".repeat(65_536), "at most 65536 characters"},
     };
     for (String[] one : endless) {
       assertThatThrownBy(() -> duck.actual(one[0]))

@@ -1,4 +1,4 @@
-package io.hydrion.module.table.sql;
+package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Schema;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * same either way, and can't fail: one SELECT of one table, whose WHERE is a conjunction of columns
  * compared with values of their own types. See decision 156.
  */
-record Parameterized(String text, List<String> parameters) {
+public record Parameterized(String text, List<String> parameters) {
   private static final int LENGTH_MAX = 4096;
 
   /**
@@ -44,7 +44,7 @@ record Parameterized(String text, List<String> parameters) {
   private static final int DOUBLE_DIGITS = 15;
 
   /** Null if the statement is of another kind. */
-  static @Nullable Parameterized of(String text, List<Scan> tables) {
+  public static @Nullable Parameterized of(String text, List<Scan> tables) {
     if (tables.size() != 1 || text.length() > LENGTH_MAX) {
       return null;
     }

@@ -1,23 +1,32 @@
-package io.hydrion.module.table.sql;
+package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import java.util.regex.Pattern;
 
 /** The comments and strings of a statement, where dialects differ. This does not need Calcite. */
-final class SourceText {
+public final class SourceText {
+  /** The longest statement, in characters. */
+  private static final int LENGTH_MAX = 1 << 16;
+
   private static final Pattern PLAIN_ESCAPES =
       Pattern.compile("(?:[^\\\\]++|\\\\[bfnrt'\\\\]|\\\\u\\p{XDigit}{4})*+");
   private static final Pattern OFFSET = Pattern.compile(":[\\d.]++\\s*+[+-][0:]*+[1-9]");
 
   private SourceText() {}
 
+  public static void checkLength(String text) {
+    if (text.length() > LENGTH_MAX) {
+      throw TableException.invalid("a statement has at most %d characters", LENGTH_MAX);
+    }
+  }
+
   /**
    * Replaces block comments by blanks. Calcite misses the end of some, and takes others for hints.
    *
    * @throws TableException for a comment or a string that would be misread
    */
-  static String withoutComments(String text) {
+  public static String withoutComments(String text) {
     return ChangeParser.TOKEN
         .matcher(text)
         .replaceAll(
@@ -49,7 +58,7 @@ final class SourceText {
    * @throws TableException if DuckDB and PostgreSQL would get another value: they drop the offset
    *     of a time, and decode backslashes in bytes
    */
-  static void check(String text, Type type) {
+  public static void check(String text, Type type) {
     if (type.equals(Type.TIMESTAMP) && OFFSET.matcher(text).find()) {
       throw TableException.invalid(
           "a TIMESTAMP in a statement can't have an offset: write it in UTC, or use PARAMS");

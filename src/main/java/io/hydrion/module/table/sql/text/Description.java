@@ -1,4 +1,4 @@
-package io.hydrion.module.table.sql;
+package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Column;
 import io.hydrion.module.table.Rows;
@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** A DESCRIBE or an EXPLAIN, whose rows are about a table or a query. */
-final class Description {
+public final class Description {
   private static final Pattern KEYWORD = Pattern.compile("(?i)DESC|DESCRIBE|EXPLAIN");
 
   private final boolean explains;
@@ -37,7 +37,7 @@ final class Description {
   }
 
   /** Null for a statement of another kind. */
-  static @Nullable Description of(String text) {
+  public static @Nullable Description of(String text) {
     List<MatchResult> words =
         ChangeParser.TOKEN
             .matcher(text)
@@ -62,7 +62,7 @@ final class Description {
    *
    * @param planner plans a query
    */
-  Plan plan(List<Plan.Scan> tables, Function<String, Plan> planner) {
+  public Plan plan(List<Plan.Scan> tables, Function<String, Plan> planner) {
     if (explains) {
       Rows rows = new Rows(Schema.builder().column("plan", Type.TEXT).build());
       Explain.explain(Optimizer.optimize(planner.apply(query)))

@@ -1,4 +1,4 @@
-package io.hydrion.module.table.sql;
+package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TableException;

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * The table of SQL's scalar functions: what Calcite is told of each, and the expression that a call
  * becomes. It includes all {@link RowFunctions}.
  */
-final class Functions {
+final class ScalarFunctions {
   /** Builds the expression of a call from those of its arguments. */
   interface Translation {
     Expression of(List<Expression> a);
@@ -57,13 +57,13 @@ final class Functions {
   private static final Map<String, Row> ROWS = new HashMap<>();
 
   static {
-    RowFunctions.ALL.forEach(Functions::add);
+    RowFunctions.ALL.forEach(ScalarFunctions::add);
     addNumbers();
     addTexts();
     addTimes();
   }
 
-  private Functions() {}
+  private ScalarFunctions() {}
 
   private static void addNumbers() {
     standard("ABS ROUND SQRT EXP LN LOG10 POWER");
@@ -77,8 +77,8 @@ final class Functions {
         SqlBasicFunction.create("SIGN", ReturnTypes.BIGINT_NULLABLE, OperandTypes.NUMERIC),
         a -> Expressions.cast(Expressions.call(Function.SIGN, a), Type.I64));
     add("POW", call(Function.POWER), ReturnTypes.DOUBLE, 2, DOUBLE, DOUBLE);
-    add("LOG", Functions::log, ReturnTypes.DOUBLE_FORCE_NULLABLE, 1, DOUBLE, DOUBLE);
-    add("TRUNC", Functions::trunc, ReturnTypes.ARG0, 1, DOUBLE, BIGINT);
+    add("LOG", ScalarFunctions::log, ReturnTypes.DOUBLE_FORCE_NULLABLE, 1, DOUBLE, DOUBLE);
+    add("TRUNC", ScalarFunctions::trunc, ReturnTypes.ARG0, 1, DOUBLE, BIGINT);
     add(extreme("GREATEST"), Expressions::greatest);
     add(extreme("LEAST"), Expressions::least);
   }
@@ -99,9 +99,9 @@ final class Functions {
     add(part("SUBSTR", OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER), call(Function.SUBSTRING));
     add(
         part("CONCAT_WS", OperandTypes.variadic(SqlOperandCountRanges.from(2))),
-        Functions::concatWithSeparator);
+        ScalarFunctions::concatWithSeparator);
     add("LEN", call(Function.LENGTH), ReturnTypes.BIGINT, 1, VARCHAR);
-    add("STRLEN", Functions::bytes, ReturnTypes.BIGINT, 1, VARCHAR);
+    add("STRLEN", ScalarFunctions::bytes, ReturnTypes.BIGINT, 1, VARCHAR);
     add("INSTR", call(Function.STRPOS), ReturnTypes.BIGINT, 2, VARCHAR, VARCHAR);
     add("LPAD", padding("LPAD"), text, 2, VARCHAR, BIGINT, VARCHAR);
     add("RPAD", padding("RPAD"), text, 2, VARCHAR, BIGINT, VARCHAR);
@@ -133,7 +133,9 @@ final class Functions {
     add("LAST_DAY", a -> TimeFunctions.lastDay(a.getFirst()), ReturnTypes.DATE, 1, TIMESTAMP);
     add(
         SqlBasicFunction.create(
-            "EPOCH_MS", Functions::epochMillisType, OperandTypes.DATETIME.or(OperandTypes.INTEGER)),
+            "EPOCH_MS",
+            ScalarFunctions::epochMillisType,
+            OperandTypes.DATETIME.or(OperandTypes.INTEGER)),
         a -> TimeFunctions.epochMillis(a.getFirst()));
     add("WEEKOFYEAR", field("WEEK"), ReturnTypes.BIGINT, 1, TIMESTAMP);
     add("WEEKDAY", field("DOW"), ReturnTypes.BIGINT, 1, TIMESTAMP);

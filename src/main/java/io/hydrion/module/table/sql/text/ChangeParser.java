@@ -1,14 +1,14 @@
-package io.hydrion.module.table.sql;
+package io.hydrion.module.table.sql.text;
 
 import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.Expression.Literal;
 import io.hydrion.module.table.expression.Expressions;
-import io.hydrion.module.table.sql.SqlChange.Constant;
-import io.hydrion.module.table.sql.SqlChange.Fragment;
-import io.hydrion.module.table.sql.SqlChange.IfExists;
-import io.hydrion.module.table.sql.SqlChange.Operand;
+import io.hydrion.module.table.sql.text.SqlChange.Constant;
+import io.hydrion.module.table.sql.text.SqlChange.Fragment;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
+import io.hydrion.module.table.sql.text.SqlChange.Operand;
 import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.util.ArrayList;
@@ -56,7 +56,7 @@ final class ChangeParser {
   private int at;
 
   ChangeParser(String text, List<String> parameters) {
-    Sql.checkLength(text);
+    SourceText.checkLength(text);
     this.text = text;
     this.parameters = parameters;
     int placeholders = 0;
