@@ -8,8 +8,8 @@ import io.hydrion.module.table.format.TableLog;
 import io.hydrion.module.table.gpu.GpuEngine;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.service.TableChanges.Built;
-import io.hydrion.module.table.sql.SqlChange;
-import io.hydrion.module.table.sql.SqlChange.IfExists;
+import io.hydrion.module.table.sql.text.SqlChange;
+import io.hydrion.module.table.sql.text.SqlChange.IfExists;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -68,7 +68,7 @@ final class SqlChanges {
         IntStream.range(FIRST, FIRST + keys)
             .mapToObj(key -> TableArguments.tableName(request, key))
             .toList();
-    if (!names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
+    if (names.isEmpty() || !names.getFirst().equalsIgnoreCase(name) || names.indexOf(name) > 0) {
       throw TableException.invalid("'%s' must be the first key, since it is changed", name);
     }
   }

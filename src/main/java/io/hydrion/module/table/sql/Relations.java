@@ -18,6 +18,7 @@ import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.JoinKind;
 import io.hydrion.module.table.plan.SortKey;
 import io.hydrion.module.table.plan.WindowCall;
+import io.hydrion.module.table.sql.text.SourceText;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -33,12 +34,15 @@ import org.apache.calcite.rel.core.Aggregate;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Join;
 import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.core.RepeatUnion;
 import org.apache.calcite.rel.core.SetOp;
 import org.apache.calcite.rel.core.Sort;
+import org.apache.calcite.rel.core.TableFunctionScan;
 import org.apache.calcite.rel.core.TableScan;
 import org.apache.calcite.rel.core.Union;
 import org.apache.calcite.rel.core.Values;
 import org.apache.calcite.rel.core.Window;
+import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
@@ -61,6 +65,7 @@ final class Relations {
 
   private final Map<String, Plan> tables;
   private final Scalars scalars;
+  private final Series series = new Series();
   private int depth;
 
   Relations(Map<String, Plan> tables, Scalars scalars) {
@@ -93,6 +98,8 @@ final class Relations {
       case SetOp other when other.all -> exceptOrIntersectAll(other);
       case Values values -> values(values);
       case Window window -> window(window);
+      case RepeatUnion unused -> throw Scalars.unsupported("WITH RECURSIVE");
+      case TableFunctionScan scan -> series((RexCall) scan.getCall());
       default -> throw Scalars.unsupported(node.getRelTypeName());
     };
   }
@@ -211,7 +218,7 @@ final class Relations {
       if (call.getAggregation().getKind() == SqlKind.GROUPING) {
         long missing = 0;
         for (int column : call.getArgList()) {
-          missing = 2 * missing + (group.get(column) ? 0 : 1);
+          missing = 2 * missing + (group.get(key(aggregate, column, input)) ? 0 : 1);
         }
         columns.add(Expressions.literal(missing));
         continue;
@@ -220,7 +227,9 @@ final class Relations {
       boolean isEmpty = aggregate.getInput() instanceof Values values && values.tuples.isEmpty();
       AggregateCall ours =
           call(
-              isEmpty && call.getArgList().size() > 1
+              isEmpty
+                      && call.getArgList().size() > 1
+                      && !Aggregates.takesPairs(call.getAggregation())
                   ? call.withArgList(call.getArgList().subList(0, 1))
                       .withCollation(RelCollations.EMPTY)
                   : call,
@@ -234,12 +243,32 @@ final class Relations {
     return columns.equals(groups.columns()) ? groups : new Plan.Project(groups, columns, names);
   }
 
+  /** The key that an argument of GROUPING repeats. Calcite misses it if it has a cast. */
+  private static int key(Aggregate aggregate, int argument, Plan input) {
+    if (aggregate.getGroupSet().get(argument)) {
+      return argument;
+    }
+    List<Expression> sources = sources(input);
+    List<Integer> keys =
+        aggregate.getGroupSet().asList().stream()
+            .filter(key -> sources.get(key).equals(sources.get(argument)))
+            .toList();
+    if (keys.size() != 1) {
+      throw TableException.invalid("GROUPING can't take this expression: name it in a subquery");
+    }
+    return keys.getFirst();
+  }
+
+  /** The expressions that a plan's columns are computed by. */
+  private static List<Expression> sources(Plan input) {
+    return input instanceof Plan.Project project ? project.expressions() : input.columns();
+  }
+
   private static AggregateCall call(org.apache.calcite.rel.core.AggregateCall call, Plan input) {
     List<Expression> a = new ArrayList<>();
     call.getArgList().forEach(column -> a.add(input.column(column)));
     List<SortKey> order = keys(call.getCollation(), input);
-    List<Expression> sources =
-        input instanceof Plan.Project project ? project.expressions() : input.columns();
+    List<Expression> sources = sources(input);
     if (call.isDistinct()
         && call.getCollation().getKeys().stream()
             .anyMatch(key -> !sources.get(key).equals(sources.get(call.getArgList().getFirst())))) {
@@ -492,6 +521,12 @@ final class Relations {
       converted.add(new Plan.Project(input, columns, operation.getRowType().getFieldNames()));
     }
     return converted;
+  }
+
+  private Plan series(RexCall call) {
+    List<Expression> a = new ArrayList<>();
+    call.getOperands().forEach(operand -> a.add(scalars.translate(operand, List.of())));
+    return series.of(call.getOperator(), a);
   }
 
   /** Constant rows are a table of their own. */
