@@ -100,17 +100,20 @@ class TurnsTest {
   void largeReplies_letOthersBetween() throws Exception {
     try (WireClient large = connect();
         WireClient other = connect()) {
-      boolean between = false;
-      for (int i = 0; i < 20 && !between; i++) { // the other may be too late, but not always
-        assertThat(other.ask("DEL done")).startsWith(":");
-        large.send("GET big\r\n".repeat(60) + "SET done 1\r\n");
-        assertThat(large.line()).isEqualTo("$" + VALUE);
-        between = other.ask("EXISTS done").equals(":0");
-        assertThat(large.bytes(VALUE + 2)).endsWith("x\r\n");
-        assertBig(large, 59);
-        assertThat(large.line()).isEqualTo("+OK");
+      other.send("BLPOP go 0\r\nEXISTS done\r\n"); // so it cannot come too late
+      try (Jedis observer = new Jedis("127.0.0.1", server.port())) {
+        await()
+            .atMost(WAIT_MAX)
+            .until(() -> observer.info("clients").contains("blocked_clients:1"));
       }
-      assertThat(between).isTrue();
+      large.send("RPUSH go 1\r\n" + "GET big\r\n".repeat(60) + "SET done 1\r\n");
+
+      String popped = "*2\r\n$2\r\ngo\r\n$1\r\n1\r\n";
+      assertThat(other.bytes(popped.length())).isEqualTo(popped);
+      assertThat(other.line()).isEqualTo(":0");
+      assertThat(large.line()).isEqualTo(":1");
+      assertBig(large, 60);
+      assertThat(large.line()).isEqualTo("+OK");
     }
   }
 

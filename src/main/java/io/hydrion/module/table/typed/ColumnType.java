@@ -16,8 +16,10 @@ public final class ColumnType<V> {
   public static final ColumnType<Boolean> BOOL = of(Type.BOOL, Boolean::valueOf, n -> n % 2 == 0);
   public static final ColumnType<Integer> I32 = of(Type.I32, Integer::valueOf, n -> n);
   public static final ColumnType<Long> I64 = of(Type.I64, Long::valueOf, n -> (long) n);
-  public static final ColumnType<Float> F32 = of(Type.F32, Float::valueOf, n -> (float) n);
-  public static final ColumnType<Double> F64 = of(Type.F64, Double::valueOf, n -> (double) n);
+  public static final ColumnType<Float> F32 =
+      of(Type.F32, text -> Float.valueOf(inJava(text)), n -> (float) n);
+  public static final ColumnType<Double> F64 =
+      of(Type.F64, text -> Double.valueOf(inJava(text)), n -> (double) n);
   public static final ColumnType<String> TEXT = of(Type.TEXT, text -> text, Integer::toString);
   public static final ColumnType<LocalDate> DATE =
       of(Type.DATE, LocalDate::parse, LocalDate::ofEpochDay);
@@ -60,6 +62,11 @@ public final class ColumnType<V> {
       Type type, Function<String, V> parser, IntFunction<V> samples) {
     return new ColumnType<>(
         type, value -> Bytes.utf8(value.toString()), bytes -> parser.apply(text(bytes)), samples);
+  }
+
+  /** A float that SQL has cast to text, as Java reads it. */
+  private static String inJava(String number) {
+    return number.replace("inf", "Infinity").replace("nan", "NaN");
   }
 
   /** A value as a constant of an expression. */
