@@ -26,11 +26,11 @@ enum Part {
         try (var reply = URI.create("http" + address + "/echo/hello").toURL().openStream()) {
           require(reply.readAllBytes(), "hello");
         }
-        String files =
+        String names =
             "app.js preact.js preact-hooks.js htm.js uplot.js uplot.css codemirror.js"
                 + " codemirror.css codemirror-sql.js codemirror-json.js codemirror-brackets.js"
                 + " codemirror-placeholder.js codemirror-runmode.js";
-        for (String file : files.split(" ", -1)) {
+        for (String file : names.split(" ", -1)) {
           URI.create("http" + address + "/console/" + file).toURL().openStream().close();
         }
         for (String scheme : List.of("http", "grpc")) {
