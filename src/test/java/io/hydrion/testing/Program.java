@@ -23,7 +23,6 @@ public enum Program {
   SYSTEM_REDIS("redis-server", "redis-server"),
   CHROMIUM("chromium", "chromium"),
   CHROMEDRIVER("chromedriver", "chromium-driver"),
-  CURL("curl", "curl"),
   GXX("g++", "g++"),
   KILL("kill", "procps"),
   LUA("lua5.1", "lua5.1"),

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.cli.ImportTool;
+import io.hydrion.cli.Main;
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
@@ -21,6 +23,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -554,6 +557,21 @@ class BackupTest extends Deployments {
     assertFails(restore(target.port(), "--key-file", other), "key");
     assertSucceeds(restore(target.port(), "--key-file", key));
     assertThat(content(target)).isEqualTo(content(source));
+  }
+
+  @Test
+  @Integration
+  void importTool_endsAtEnter() throws IOException {
+    Hydrion source = server();
+    call(source, "SET a 1");
+    Hydrion target = server();
+    ImportTool tool = new ImportTool(out, new ByteArrayInputStream(Bytes.of("\n")));
+
+    assertSucceeds(
+        Main.run(
+            tool, List.of("--from", "127.0.0.1:" + source.port(), "--port", "" + target.port())));
+
+    assertThat(call(target, "GET a")).isEqualTo("1");
   }
 
   @Test
