@@ -54,7 +54,7 @@ class ArchitectureTest {
           util.algorithm util.algorithm.geo util.algorithm.hll util.algorithm.regex
           config.value config protocol protocol.spec security.acl security.audit security.limits security.tls
           script.lua script.lua.jit script.lua.interpreter script.lua.parser script.lua.stdlib script.lua.extension
-          store.arena store.object store.policy store.tier store store.index store.hash store.list store.set
+          store.arena store.object store.catalog store.policy store.tier store store.index store.hash store.list store.set
           store.zset store.stream store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot

@@ -14,6 +14,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.io.Disk;
@@ -234,8 +235,8 @@ public final class CheckRdb extends Tool {
     }
 
     @Override
-    public void moduleAux(String module) {
-      info(reader.offset(), "MODULE AUX for: " + module);
+    public void moduleAux(ModuleInput aux) {
+      info(reader.offset(), "MODULE AUX for: " + aux.moduleName());
     }
 
     @Override

@@ -108,6 +108,7 @@ public final class Cluster implements AutoCloseable {
   private final InSyncReplicas inSync;
   private final SharedState shared;
   private final ClusterStores stores;
+  private final ClusterCatalog catalog;
   private final Scheduler timers;
   private final AtomicBoolean isResetting = new AtomicBoolean();
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
@@ -157,6 +158,7 @@ public final class Cluster implements AutoCloseable {
     pubSub = context.pubSub();
     proxy = new Proxy(this, context, transport);
     stores = new ClusterStores(this, context, executor);
+    catalog = new ClusterCatalog(this, context);
     interceptor = new SlotInterceptor(this, proxy, context);
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings, context.audit());
@@ -198,6 +200,7 @@ public final class Cluster implements AutoCloseable {
     adopt(quorum.topology());
     hasJoined = true;
     timers.every(ClusterStores.CHECK_MILLIS, stores::check);
+    timers.every(ClusterStores.CHECK_MILLIS, catalog::offer);
     timers.every(LEASE_CHECK_MILLIS, this::invalidateIfCutOff);
     timers.every(LEASE_CHECK_MILLIS, log::check);
     stores.check();
@@ -324,6 +327,11 @@ public final class Cluster implements AutoCloseable {
   /** The named stores of all nodes. */
   public ClusterStores stores() {
     return stores;
+  }
+
+  /** The definitions that all nodes have beside their keys. */
+  public ClusterCatalog catalog() {
+    return catalog;
   }
 
   /** Whether this node owns a slot, and may serve it just now. */
@@ -633,6 +641,7 @@ public final class Cluster implements AutoCloseable {
       if (next.hasSlots(id)) {
         replication.lead(); // before commands are admitted, or they would get READONLY
       }
+      catalog.adopt(next);
       synchronized (this) {
         before = view;
         BitSet gained = next.slots(id);

@@ -14,6 +14,7 @@ import io.hydrion.execution.state.ServerFlags;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Stores;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.policy.EvictionPolicies;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Changes the stores of the cluster, and makes those of this node equal to them. Methods that
@@ -94,6 +96,7 @@ public final class ClusterStores {
   /** STORE.DROP. */
   public void drop(String name) {
     catchUp();
+    int[] number = {0};
     change(
         catalog -> {
           StoreDefinition store = named(catalog, name);
@@ -102,8 +105,13 @@ public final class ClusterStores {
               !catalog.isFullOfTombstones()
                   || cluster.view().topology().nodes().stream().noneMatch(Node::hasFailed),
               "a failed node might miss a dropped store: start or forget it first");
+          number[0] = store.number();
           return catalog.drop(store);
         });
+    Predicate<CatalogEntry> isInStore = entry -> entry.database() == number[0];
+    if (context.keyspace().catalog().entries().stream().anyMatch(isInStore)) {
+      cluster.catalog().change(entries -> entries.stream().filter(isInStore.negate()).toList());
+    }
   }
 
   private static StoreDefinition named(StoreCatalog catalog, String name) {

@@ -101,9 +101,15 @@ public final class SharedState {
   }
 
   private @Nullable String share(Map<String, String> values, Map<String, String> expected) {
-    return Topology.sharedBytes(values) + Topology.sharedBytes(expected) > CHANGE_MAX
+    return share(cluster, new TopologyChange.Share(values, expected));
+  }
+
+  /** Makes a change unless it is too large. */
+  static @Nullable String share(Cluster cluster, TopologyChange.Share change) {
+    return Topology.sharedBytes(change.values()) + Topology.sharedBytes(change.expected())
+            > CHANGE_MAX
         ? "ERR The change is too large for the cluster"
-        : cluster.change(new TopologyChange.Share(values, expected));
+        : cluster.change(change);
   }
 
   /** Creates or changes a user on all nodes (ACL SETUSER). */

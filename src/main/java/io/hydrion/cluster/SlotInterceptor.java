@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotInterceptor implements CommandInterceptor {
-  private static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
+  static final String SLOTS_MOVING = "TRYAGAIN Slots are moving";
 
   static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
   static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";

@@ -3,6 +3,7 @@ package io.hydrion.command;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.Optional;
@@ -14,7 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs slow tasks of commands off the I/O thread. */
 public final class Offload {
-  public static final String INTERRUPTED = "ERR the command was interrupted";
 
   private Offload() {}
 
@@ -39,7 +39,7 @@ public final class Offload {
                 var unused = reply.get();
               } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                reply.complete(Bytes.of("-" + INTERRUPTED + "\r\n"));
+                reply.complete(Bytes.of("-" + Errors.INTERRUPTED + "\r\n"));
               } catch (ExecutionException e) {
                 throw new IllegalStateException(e);
               }

@@ -3,6 +3,7 @@ package io.hydrion.engine;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.migration.MigratingStreams;
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.key.Migration;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.execution.CommandDefinition;
@@ -89,6 +90,11 @@ final class LoadedModules implements ModuleContext {
   }
 
   @Override
+  public CatalogChanges catalogChanges() {
+    return new CatalogChanges(server().settings(), engine::cluster, engine::migrations);
+  }
+
+  @Override
   public void addCommands(List<CommandDefinition> rows) {
     commands.addAll(rows);
   }
@@ -122,6 +128,11 @@ final class LoadedModules implements ModuleContext {
   public void setExternalState(ReplicatedState state, Migration value) {
     engine.replication.setReplicatedState(state);
     migration = value;
+  }
+
+  @Override
+  public void onSave(Runnable task) {
+    engine.persistence.snapshots().onSave(task);
   }
 
   @Override

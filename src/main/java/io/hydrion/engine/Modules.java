@@ -6,6 +6,7 @@ import io.hydrion.module.event.command.EventModule;
 import io.hydrion.module.json.service.JsonModule;
 import io.hydrion.module.sketch.command.SketchModule;
 import io.hydrion.module.table.service.TableModule;
+import io.hydrion.store.catalog.Catalog;
 import io.hydrion.store.type.ValueTypes;
 import java.util.List;
 
@@ -16,7 +17,9 @@ public final class Modules implements Directive.Provider {
 
   /** Redis's types of values, and those of some modules. */
   public static ValueTypes types(List<ServerModule> modules) {
-    return new ValueTypes(modules.stream().flatMap(module -> module.types().stream()).toList());
+    return new ValueTypes(
+        modules.stream().flatMap(module -> module.types().stream()).toList(),
+        modules.stream().<Catalog.AuxReader>map(module -> module::readAux).toList());
   }
 
   @Override

@@ -13,7 +13,7 @@ public final class Databases {
   private Databases() {}
 
   /**
-   * Removes all keys of the selected database. Publishes no events.
+   * Removes all keys and definitions of the selected database. Publishes no events.
    *
    * @param lazily whether Redis would free them in the background
    */
@@ -33,6 +33,7 @@ public final class Databases {
         allReady(worker, i, db.index());
       }
     }
+    keyspace.catalog().flush(db.index());
     listeners.keysReplaced(Replacement.FLUSH, db);
   }
 

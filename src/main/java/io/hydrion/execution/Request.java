@@ -13,6 +13,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinder;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -289,7 +290,7 @@ public final class Request extends RequestArguments {
   public boolean isGlobal() {
     return command.keySpecs().isEmpty()
         && !command.has(CommandFlags.READONLY)
-        && !command.name().equals("flushdb");
+        && !command.has(CommandTrait.USES_DATABASE);
   }
 
   /** The database that the command is logged in. Its store may be gone, or not be persisted. */

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongSupplier;
@@ -25,6 +26,8 @@ public final class MemoryBudget implements AutoCloseable {
   public enum Part {
     /** Keys, their index, and values, including tables. */
     KEYS(Kind.DATA),
+    /** Search indexes, and the labels of time series. */
+    INDEXES(Kind.DATA),
     /** What the eviction policies of named stores keep. */
     STORES(Kind.DATA),
     /** The code of scripts and functions. */
@@ -71,7 +74,12 @@ public final class MemoryBudget implements AutoCloseable {
 
     /** Whether it is read at each check of the limit, not only by {@link MemoryBudget#refresh}. */
     private boolean isExact() {
-      return this == KEYS || this == SCRIPTS || this == CLIENTS || this == HTTP || this == RETAINED;
+      return this == KEYS
+          || this == INDEXES
+          || this == SCRIPTS
+          || this == CLIENTS
+          || this == HTTP
+          || this == RETAINED;
     }
   }
 
@@ -102,6 +110,7 @@ public final class MemoryBudget implements AutoCloseable {
   private final AtomicReferenceArray<@Nullable LongSupplier> sources =
       new AtomicReferenceArray<>(PARTS.length);
   private final AtomicLongArray sampled = new AtomicLongArray(PARTS.length);
+  private final AtomicLong indexBytes = new AtomicLong();
   private final Set<Long> restorers = ConcurrentHashMap.newKeySet();
   private volatile long maxmemory;
   private volatile long workLimit;
@@ -131,6 +140,7 @@ public final class MemoryBudget implements AutoCloseable {
     this.slabs = slabs;
     this.total = total;
     work = new WorkMemory(this, clock);
+    register(Part.INDEXES, indexBytes::get);
     register(Part.RETAINED, slabs::retainedBytes);
     slabs.setLimit(() -> total - slabs.objectBytes() - collectorBytes() - sampledData);
     setLimits(0, 0);
@@ -153,6 +163,12 @@ public final class MemoryBudget implements AutoCloseable {
   /** Sets who knows the size of a part. It must answer quickly, on any thread. */
   public void register(Part part, LongSupplier bytes) {
     sources.set(part.ordinal(), bytes);
+  }
+
+  /** Counts more or fewer bytes of {@link Part#INDEXES}, which are on the heap. */
+  public void addIndexBytes(long delta) {
+    indexBytes.addAndGet(delta);
+    slabs.addObjectBytes(delta);
   }
 
   /**
@@ -212,7 +228,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** How much of {@link #used} counts towards the {@link #limit}. */
   public long data() {
-    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledData;
+    return read(Part.KEYS) + indexBytes.get() + read(Part.SCRIPTS) + sampledData;
   }
 
   /** The work that its holders report, instead of having a reservation. */
@@ -237,7 +253,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** The largest part of the data besides the keys, if those parts take half of the limit. */
   public @Nullable Part dominantPart() {
-    if (sampledData + bytes(Part.SCRIPTS) <= limit() / 2) {
+    if (sampledData + bytes(Part.INDEXES) + bytes(Part.SCRIPTS) <= limit() / 2) {
       return null;
     }
     return Arrays.stream(PARTS)
@@ -253,7 +269,8 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** The most that the backlog may keep. It also grows by commands that a full server allows. */
   public long backlogMax() {
-    return Math.max(0, capacity - read(Part.KEYS)) + Math.max(1 << 20, capacity / 32);
+    return Math.max(0, capacity - read(Part.KEYS) - indexBytes.get())
+        + Math.max(1 << 20, capacity / 32);
   }
 
   /** The most that maxmemory can be on this machine. */

@@ -4,6 +4,7 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.agent.Watchdog;
 import io.hydrion.cluster.migration.MigratingStreams;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.server.DiskPurge;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.ServerContext;
@@ -36,6 +37,11 @@ public interface ModuleContext {
   /** This server as a node; null outside a cluster, and during {@link ServerModule#load}. */
   @Nullable Cluster cluster();
 
+  /**
+   * For commands that define something beside the keys, in {@code server().keyspace().catalog()}.
+   */
+  CatalogChanges catalogChanges();
+
   void addCommands(List<CommandDefinition> rows);
 
   /** Adds fields to INFO, and with them metrics to {@code /metrics}. */
@@ -60,6 +66,12 @@ public interface ModuleContext {
    * @throws IllegalStateException if another module has such data; keep yours in keys
    */
   void setExternalState(ReplicatedState state, Migration migration);
+
+  /**
+   * Adds a task that follows each snapshot for the server's own files, before that is reported as
+   * done. It may block, but must take no shard's lock: its thread may hold all of them.
+   */
+  void onSave(Runnable task);
 
   /** Adds a step to DISK.PURGE that takes deleted data out of the module's files. It may block. */
   void onPurge(DiskPurge.Step step);

@@ -2,7 +2,11 @@ package io.hydrion.module;
 
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
+import io.hydrion.store.catalog.Catalog;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectType;
+import java.io.IOException;
 import java.util.List;
 
 /**
@@ -20,6 +24,11 @@ public interface ServerModule {
 
   /** The types of its values. Tools that read snapshots without a server get them too. */
   default List<ObjectType> types() {
+    return List.of();
+  }
+
+  /** See {@link Catalog.AuxReader}. Tools that read snapshots without a server call it too. */
+  default List<CatalogEntry> readAux(ModuleInput aux) throws IOException {
     return List.of();
   }
 

@@ -5,6 +5,7 @@ import io.hydrion.memory.NoMemoryException;
 /** Error replies shared by several commands, in Redis's words. */
 public final class Errors {
   public static final String SYNTAX = "ERR syntax error";
+  public static final String INTERRUPTED = "ERR the command was interrupted";
   public static final String NOT_INTEGER = "ERR value is not an integer or out of range";
   public static final String NOT_INT =
       "ERR value is out of range, value must between -2147483648 and 2147483647";

@@ -568,7 +568,7 @@ public final class Replication implements AutoCloseable {
         () ->
             applier.replaceKeys(
                 () -> {
-                  copy.replaceFunctions();
+                  copy.replaceDefinitions();
                   history.adopt(from.id(), from.offset(), copy.database());
                 }));
     if (nodes() != null && context.journal().log() == null && rdbSaver.hasFile()) {

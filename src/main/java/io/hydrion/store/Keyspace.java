@@ -2,8 +2,10 @@ package io.hydrion.store;
 
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.store.catalog.Catalog;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ToLongFunction;
@@ -30,6 +32,7 @@ public final class Keyspace {
   private final BitSet incomplete = new BitSet();
 
   private final Stores stores;
+  private final Catalog catalog = new Catalog();
   private final int slotShift;
   private final long seed;
   private final long[] touched;
@@ -74,6 +77,10 @@ public final class Keyspace {
 
   public Stores stores() {
     return stores;
+  }
+
+  public Catalog catalog() {
+    return catalog;
   }
 
   public Shard shard(int index) {
@@ -156,7 +163,7 @@ public final class Keyspace {
     }
   }
 
-  /** Deletes all keys and stores; the locks of all shards are held. */
+  /** Deletes all keys, stores and definitions; the locks of all shards are held. */
   public void clear() {
     markIncomplete();
     for (int i = 0; i < shardCount(); i++) {
@@ -165,6 +172,7 @@ public final class Keyspace {
       }
     }
     stores.clear();
+    catalog.replace(List.of());
   }
 
   /**

@@ -1,6 +1,9 @@
 package io.hydrion.store;
 
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectType;
+import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,6 +13,9 @@ public interface TypeRegistry {
   AggregateValue create(AggregateValue.Owner owner, Partition partition, Entry entry);
 
   List<ObjectType> objectTypes();
+
+  /** The definitions in a module's data beside the keys; none if no module knows it. */
+  List<CatalogEntry> readAux(ModuleInput aux) throws IOException;
 
   /** The type that reads a module value; null if there is none. */
   default @Nullable ObjectType objectType(String moduleName, int version) {

@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the keys, functions, users and events of a running deployment into a folder. */
+/** Writes the keys, indexes, functions, users and events of a running deployment into a folder. */
 public final class Backup {
   /*
    * Each primary sends a full sync, as to a replica. Its answer to PSYNC follows the moment of its

@@ -2,6 +2,7 @@ package io.hydrion.cli.backup;
 
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
@@ -35,6 +37,7 @@ final class Destination {
   private final Map<String, Long> evictedBefore = new HashMap<>();
 
   private final Map<String, ByteKey> libraries = new ConcurrentHashMap<>();
+  private final Set<String> definitions = ConcurrentHashMap.newKeySet();
   private final AtomicLong keys = new AtomicLong();
   private final AtomicLong lastingKeys = new AtomicLong();
 
@@ -148,6 +151,17 @@ final class Destination {
       }
     } else if (!Arrays.equals(earlier.bytes(), code)) {
       progress.say("The library " + name + " differs between shards; the first one is taken.");
+    }
+  }
+
+  /** Creates an entry of the catalog, unless another shard has had one of its name. */
+  void define(CommandRouter router, CatalogEntry entry) throws IOException {
+    if (definitions.add(entry.id())) {
+      NodeClient client = router.primaries().getFirst(); // it tells the others
+      client.select(entry.database());
+      for (List<String> words : entry.commands()) {
+        client.call(words.stream().map(Bytes::of).toArray());
+      }
     }
   }
 

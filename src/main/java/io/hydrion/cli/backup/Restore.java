@@ -9,6 +9,7 @@ import io.hydrion.module.event.segment.EventRecord;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
@@ -107,8 +108,8 @@ public final class Restore {
   }
 
   /**
-   * Restores keys, functions, events and users, in this order: the first can be flushed again, and
-   * the last may change the password.
+   * Restores indexes, keys, functions, events and users, in this order: the first can be flushed
+   * again, and the last may change the password.
    *
    * @param allowsEviction whether the target may evict keys
    */
@@ -216,6 +217,11 @@ public final class Restore {
         long unused = checkEviction();
       }
       progress.update(() -> "Restored " + destination.keys() + " of " + keys() + " keys");
+    }
+
+    @Override
+    public void catalogEntry(CatalogEntry entry) throws IOException {
+      destination.define(router, entry);
     }
 
     @Override

@@ -10,6 +10,8 @@ import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
@@ -183,6 +185,20 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
   @Override
   public void function(byte[] code) throws IOException {
     destination.addFunctions(router, code);
+  }
+
+  @Override
+  public void catalogEntry(CatalogEntry entry) throws IOException {
+    if (!isDropped(entry.database())) {
+      destination.define(router, entry);
+    }
+  }
+
+  @Override
+  public void moduleAux(ModuleInput aux) throws IOException {
+    for (CatalogEntry entry : Modules.types(Modules.ALL).readAux(aux)) {
+      catalogEntry(entry);
+    }
   }
 
   @Override

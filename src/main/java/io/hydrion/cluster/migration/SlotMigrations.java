@@ -268,8 +268,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  /** Waits until all nodes that answer have this node's stores, or know that they lack some. */
-  public void spreadStores() {
+  /**
+   * Waits until all nodes that answer have this node's stores and catalog, or know that they lack
+   * some.
+   */
+  public void spreadDefinitions() {
     byte[] question = MigrationMessage.of(Kind.STORES, cluster.id()).toBytes();
     Stream<CompletableFuture<byte[]>> others =
         cluster.view().topology().nodes().stream()

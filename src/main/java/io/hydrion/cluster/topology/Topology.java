@@ -28,7 +28,7 @@ public final class Topology {
   /** How many nodes that have left are remembered. */
   private static final int LEFT_MAX = 1000;
 
-  /** How many characters the shared users and settings may have. */
+  /** How many characters the shared users, settings and definitions may have. */
   private static final int SHARED_MAX = 1 << 20;
 
   /** How far a recovery moves the epoch: beyond what the lost nodes may have agreed on. */
@@ -437,9 +437,18 @@ public final class Topology {
       } catch (IllegalArgumentException e) {
         throw new ChangeRefusedException("ERR Not a store: " + e.getMessage());
       }
+      try {
+        var unused = SharedCatalog.of(change.values());
+      } catch (IllegalArgumentException e) {
+        throw new ChangeRefusedException("ERR Not a definition: " + e.getMessage());
+      }
       shared.putAll(change.values());
+      shared
+          .entrySet()
+          .removeIf(
+              each -> each.getKey().startsWith(SharedCatalog.ENTRY) && each.getValue().isEmpty());
       if (sharedBytes(shared) > SHARED_MAX) {
-        throw new ChangeRefusedException("ERR The cluster has too many users");
+        throw new ChangeRefusedException("ERR The cluster has too many users and indexes");
       }
     }
 

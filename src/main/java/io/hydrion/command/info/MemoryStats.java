@@ -41,7 +41,7 @@ record MemoryStats(
     budget.refresh();
     long used = budget.used();
     long others = Math.max(0, used - budget.bytes(Part.KEYS));
-    long objects = keyspace.slabs().objectBytes();
+    long objects = keyspace.slabs().objectBytes() - budget.bytes(Part.INDEXES); // among the others
     return new MemoryStats(
         used,
         Math.max(used, sources.metrics().peakMemory()),

@@ -147,7 +147,7 @@ public final class KeyTreeCommand {
         error = e.getMessage();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
-        error = Offload.INTERRUPTED;
+        error = Errors.INTERRUPTED;
       }
     }
 

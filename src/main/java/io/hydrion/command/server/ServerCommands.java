@@ -15,6 +15,7 @@ import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.ColdKeys;
 import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
@@ -50,6 +51,7 @@ public final class ServerCommands {
         row("FLUSHDB", -1, "server", "1.0.0", WRITE | ALL_SHARDS, "[ASYNC^4.0.0 | SYNC^6.2.0]")
             .acl("keyspace", "dangerous")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .trait(CommandTrait.USES_DATABASE)
             .complexity("O(N), N = keys of the database")
             .summary("Deletes all keys of the current database.")
             .history("4.0.0", "mode ASYNC")

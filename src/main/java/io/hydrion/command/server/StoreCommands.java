@@ -155,7 +155,7 @@ public final class StoreCommands {
             () -> {
               try {
                 reply.set(checked(() -> change.apply(requireNonNull(cluster.get()).stores())));
-                requireNonNull(migrations.get()).spreadStores();
+                requireNonNull(migrations.get()).spreadDefinitions();
               } catch (CommandError e) {
                 reply.set(out -> out.error(e.getMessage()));
               }

@@ -245,7 +245,10 @@ public final class AppendLogService implements AutoCloseable {
               + ")");
     } else {
       rdbSaver.load();
-      if (context.keyspace().isEmpty() && context.keyspace().stores().all().isEmpty()) {
+      Keyspace keyspace = context.keyspace();
+      if (keyspace.isEmpty()
+          && keyspace.stores().all().isEmpty()
+          && keyspace.catalog().entries().isEmpty()) {
         resume(directory);
       } else {
         startWithSnapshot();

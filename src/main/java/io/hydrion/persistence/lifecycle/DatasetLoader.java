@@ -20,6 +20,7 @@ import io.hydrion.script.InvalidScriptException;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.catalog.Catalog;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -29,6 +30,7 @@ import java.nio.ByteBuffer;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -208,6 +210,8 @@ public final class DatasetLoader {
   void loaded(KeyspaceLoader by, boolean replaces) {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
+    Catalog catalog = context.keyspace().catalog();
+    catalog.replace(Stream.concat(catalog.entries().stream(), by.catalog().stream()).toList());
     signal(true);
     replicationOffset = by.place();
   }
@@ -286,12 +290,13 @@ public final class DatasetLoader {
     }
 
     /**
-     * Replaces all functions by those of the copy, while no command runs.
+     * Replaces all functions and definitions by those of the copy, while no command runs.
      *
      * @throws RdbFormatException when there is something wrong with them; the old ones stay
      */
-    public void replaceFunctions() {
+    public void replaceDefinitions() {
       restore(by, Policy.FLUSH);
+      context.keyspace().catalog().replace(by.catalog());
     }
   }
 

@@ -27,6 +27,7 @@ import io.hydrion.script.Functions;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Stores;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
@@ -37,6 +38,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -84,6 +86,7 @@ public final class SnapshotService {
   /** The latest copy for other servers, which may be gone. */
   private volatile @Nullable FullSyncSnapshot shared;
 
+  private final List<Runnable> afterSave = new CopyOnWriteArrayList<>();
   private volatile Supplier<Replication> replicationOffset = () -> Replication.NONE;
   private volatile @Nullable Snapshot running;
   private volatile @Nullable Thread background;
@@ -110,6 +113,11 @@ public final class SnapshotService {
    */
   public void setReplicationOffset(Supplier<Replication> value) {
     replicationOffset = value;
+  }
+
+  /** Adds a task that runs when a snapshot for the server's own files has been written. */
+  public void onSave(Runnable task) {
+    afterSave.add(task);
   }
 
   /** The current replication offset; none if nobody follows it. */
@@ -292,6 +300,7 @@ public final class SnapshotService {
         begun = true;
         write(snapshot, output, isLogBase, nothing -> {});
       }
+      afterSave.forEach(Runnable::run);
       worked = true;
     } finally {
       if (!begun) {
@@ -551,12 +560,14 @@ public final class SnapshotService {
       int version = snapshot == null ? RdbWriter.VERSION : snapshot.version();
       Replication at = snapshot == null ? Replication.NONE : snapshot.replicationOffset();
       RdbFileWriter writer = begin(output, version, isLogBase, at);
-      for (StoreDefinition store :
-          snapshot == null ? List.<StoreDefinition>of() : snapshot.stores()) {
-        writer.writeAuxField(RdbFileWriter.STORE_FIELD, store.text());
-      }
-      begun = true;
       if (snapshot != null) {
+        for (StoreDefinition store : snapshot.stores()) {
+          writer.writeAuxField(RdbFileWriter.STORE_FIELD, store.text());
+        }
+        for (CatalogEntry entry : snapshot.catalog()) {
+          writer.catalogEntry(entry);
+        }
+        begun = true;
         snapshot.write(writer);
       }
       rest.write(writer);

@@ -21,6 +21,7 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.tier.TierException;
@@ -28,6 +29,7 @@ import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import io.hydrion.util.text.UserData;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,6 +67,7 @@ public final class KeyspaceLoader
   private long skipped;
   private final Entry current = new Entry();
   private final List<byte[]> functions = new ArrayList<>();
+  private final List<CatalogEntry> catalog = new ArrayList<>();
   private @Nullable ValueBuilder builder;
   private @Nullable Shard shard;
   private @Nullable Partition partition;
@@ -456,6 +459,29 @@ public final class KeyspaceLoader
   /** The code of all function libraries, which the caller has to store. */
   public List<byte[]> functions() {
     return functions;
+  }
+
+  @Override
+  public void catalogEntry(CatalogEntry entry) {
+    catalog.add(entry);
+  }
+
+  @Override
+  public void moduleAux(ModuleInput aux) {
+    try {
+      catalog.addAll(keyspace.types().readAux(aux));
+    } catch (IOException e) {
+      if (!limits.get(RDB_SKIP_UNKNOWN_TYPES)) {
+        throw new RdbFormatException(
+            e.getMessage() + ". To load the keys without that, set rdb-skip-unknown-types yes");
+      }
+      LOG.warn("Skipped the data of {} beside the keys: {}", aux.moduleName(), e.getMessage());
+    }
+  }
+
+  /** The entries of the catalog, which the caller has to store. */
+  public List<CatalogEntry> catalog() {
+    return catalog;
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
@@ -223,7 +224,9 @@ public final class RdbFileReader {
         in.string(text);
         in.release();
         contentType = ContentTypes.read(name, text);
-        if (contentType.length == 0) {
+        if (name.text().equals(RdbFileWriter.CATALOG_FIELD)) {
+          sink.catalogEntry(catalogEntry());
+        } else if (contentType.length == 0) {
           checkStore();
           sink.auxField(name, text);
         }
@@ -309,14 +312,13 @@ public final class RdbFileReader {
 
   private void readModuleAux(RdbFileSink sink) {
     state = "read-module-aux";
-    String module = RdbModules.name(in.length());
+    long id = in.length();
     long opcode = in.length();
     in.length(); // when it was written
     if (opcode != RdbModules.UNSIGNED) {
       throw new RdbFormatException("bad when_opcode");
     }
-    RdbModules.skip(in);
-    sink.moduleAux(module);
+    RdbModules.read(in, id, sink::moduleAux);
   }
 
   /** Returns false for a value that the sink does not take. */
@@ -328,7 +330,7 @@ public final class RdbFileReader {
           "a value of module '" + module + "' in a form that only the module can read");
     }
     boolean isTaken = sink.takesModuleValue(module, RdbModules.version(id));
-    RdbModules.read(in, id, isTaken ? value : IgnoredValue.INSTANCE);
+    RdbModules.read(in, id, isTaken ? value::object : skipped -> {});
     return isTaken;
   }
 
@@ -363,6 +365,14 @@ public final class RdbFileReader {
       } catch (IllegalArgumentException e) {
         throw new RdbFormatException("a store is invalid: " + e.getMessage());
       }
+    }
+  }
+
+  private CatalogEntry catalogEntry() {
+    try {
+      return CatalogEntry.of(text.text());
+    } catch (IllegalArgumentException e) {
+      throw new RdbFormatException("a definition is invalid: " + e.getMessage());
     }
   }
 }

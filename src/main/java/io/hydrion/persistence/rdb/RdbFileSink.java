@@ -2,6 +2,8 @@ package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
 
 /**
  * Receives the content of an RDB file in order. Strings are valid only during the call. Any method
@@ -41,8 +43,11 @@ public interface RdbFileSink {
   /** The number of keys in a database, and of those with an expiry: a hint. */
   default void sizes(int database, long keys, long expiring) {}
 
-  /** A module's data outside of keys, which is skipped. */
-  default void moduleAux(String module) {}
+  /** An entry of the catalog. */
+  default void catalogEntry(CatalogEntry entry) {}
+
+  /** A module's data outside of keys. What is left unread is skipped. */
+  default void moduleAux(ModuleInput aux) {}
 
   /**
    * The last key has a value of a module's type, in this encoding version.

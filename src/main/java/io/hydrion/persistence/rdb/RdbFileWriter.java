@@ -2,6 +2,7 @@ package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -21,6 +22,9 @@ public final class RdbFileWriter {
 
   /** The auxiliary field with the definition of a named store. It precedes all keys. */
   public static final String STORE_FIELD = "hydrion-store";
+
+  /** The auxiliary field with an entry of the catalog. It follows the stores. */
+  static final String CATALOG_FIELD = "hydrion-catalog";
 
   private static final int BUFFER = 64 * 1024;
 
@@ -107,6 +111,11 @@ public final class RdbFileWriter {
           out.string(key, 0, key.length);
           out.string(text, 0, text.length);
         });
+  }
+
+  /** Writes an entry of the catalog; must follow the stores, and precede all keys. */
+  public void catalogEntry(CatalogEntry entry) throws IOException {
+    writeAuxField(CATALOG_FIELD, entry.text());
   }
 
   /** Writes the code of a function library; must precede all keys. */

@@ -12,6 +12,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.function.Consumer;
 
 /** Module data in RDB files: an ID, then numbers and strings, each after a marker of its kind. */
 final class RdbModules {
@@ -108,11 +109,11 @@ final class RdbModules {
     }
   }
 
-  /** Passes a module value, whose ID has been read, to a sink. */
-  static void read(RdbInput in, long id, ValueSink sink) {
+  /** Passes a module's data, whose ID has been read, to a reader. */
+  static void read(RdbInput in, long id, Consumer<ModuleInput> reader) {
     Input items = new Input(in, id);
-    sink.object(items);
-    skip(in, items.peek()); // what the sink has not wanted
+    reader.accept(items);
+    skip(in, items.peek()); // what the reader has not wanted
   }
 
   private static final class Input implements ModuleInput {

@@ -4,6 +4,8 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -29,6 +31,10 @@ public final class RdbPayloads {
     void function(byte[] code) throws IOException;
 
     void auxField(String name, RdbString value) throws IOException;
+
+    default void catalogEntry(CatalogEntry entry) throws IOException {}
+
+    default void moduleAux(ModuleInput aux) throws IOException {}
 
     /** The next key has a value of this module type. */
     default void moduleType(String name, int version) throws IOException {}
@@ -215,6 +221,16 @@ public final class RdbPayloads {
     @Override
     public void auxField(RdbString name, RdbString value) {
       unchecked(() -> sink.auxField(name.text(), value));
+    }
+
+    @Override
+    public void catalogEntry(CatalogEntry entry) {
+      unchecked(() -> sink.catalogEntry(entry));
+    }
+
+    @Override
+    public void moduleAux(ModuleInput aux) {
+      unchecked(() -> sink.moduleAux(aux));
     }
 
     /** The reader unwraps the exception. */

@@ -127,7 +127,7 @@ public final class RdbReader {
       }
       case RdbType.ARRAY -> array() > 0;
       case RdbType.MODULE_2 -> {
-        RdbModules.read(in, in.length(), sink);
+        RdbModules.read(in, in.length(), sink::object);
         yield true;
       }
       default -> {

@@ -6,6 +6,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
@@ -102,14 +103,27 @@ public final class RdbToCommands {
     @Override
     public ValueSink beginKey(
         int inDatabase, RdbString name, long expiry, long idleSeconds, int frequency) {
+      select(inDatabase);
+      key = name.copy();
+      expireAt = expiry;
+      return value;
+    }
+
+    private void select(int inDatabase) {
       if (inDatabase != database) {
         database = inDatabase;
         begin("SELECT", 2);
         out.number(inDatabase);
       }
-      key = name.copy();
-      expireAt = expiry;
-      return value;
+    }
+
+    @Override
+    public void catalogEntry(CatalogEntry entry) {
+      select(entry.database());
+      for (List<String> words : entry.commands()) {
+        begin(words.getFirst(), words.size());
+        words.stream().skip(1).map(Bytes::of).forEach(out::bytes);
+      }
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.tier.DiskTier;
 import io.hydrion.store.tier.TierException;
 import io.hydrion.util.Uninterruptibles;
@@ -109,6 +110,7 @@ public final class Snapshot {
   private long[] keysOf = {};
   private long[] expiringOf = {};
   private List<StoreDefinition> stores = List.of();
+  private List<CatalogEntry> catalog = List.of();
 
   /** The databases whose keys are left out. */
   private final BitSet omitted = new BitSet();
@@ -172,6 +174,12 @@ public final class Snapshot {
     for (StoreDefinition store : stores) {
       omitted.set(store.number(), isDurable && !store.options().persists());
     }
+    catalog =
+        keyspace.catalog().entries().stream()
+            .filter(
+                entry ->
+                    keyspace.stores().exists(entry.database()) && !omitted.get(entry.database()))
+            .toList();
     int needed = RdbWriter.VERSION;
     for (Part part : parts) {
       for (int db = 0; db < keysOf.length; db++) {
@@ -241,6 +249,11 @@ public final class Snapshot {
   /** The named stores at its moment. */
   public List<StoreDefinition> stores() {
     return stores;
+  }
+
+  /** The catalog at its moment. */
+  public List<CatalogEntry> catalog() {
+    return catalog;
   }
 
   /** The RDB version that the file needs. */

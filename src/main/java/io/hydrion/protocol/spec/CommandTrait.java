@@ -11,6 +11,9 @@ public enum CommandTrait {
    */
   EXTERNAL_STATE,
 
+  /** It names no key, but changes the selected database. */
+  USES_DATABASE,
+
   /** It frees disk space, and needs neither log nor snapshot, so it runs when those fail. */
   FREES_DISK,
 

@@ -5,17 +5,32 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.TypeRegistry;
 import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.catalog.Catalog;
+import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 
-/** Redis's types of values, and some types of objects. */
-public record ValueTypes(List<ObjectType> objectTypes) implements TypeRegistry {
-  public static final ValueTypes BUILT_IN = new ValueTypes(List.of());
+/** Redis's types of values, and what some modules can load. */
+public record ValueTypes(List<ObjectType> objectTypes, List<Catalog.AuxReader> auxReaders)
+    implements TypeRegistry {
+  public static final ValueTypes BUILT_IN = new ValueTypes(List.of(), List.of());
+
+  @Override
+  public List<CatalogEntry> readAux(ModuleInput aux) throws IOException {
+    List<CatalogEntry> entries = new ArrayList<>();
+    for (Catalog.AuxReader reader : auxReaders) {
+      entries.addAll(reader.read(aux));
+    }
+    return entries;
+  }
 
   @Override
   public AggregateValue create(AggregateValue.Owner owner, Partition partition, Entry entry) {

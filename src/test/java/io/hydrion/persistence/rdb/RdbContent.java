@@ -3,6 +3,7 @@ package io.hydrion.persistence.rdb;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.object.ModuleInput;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -94,8 +95,8 @@ final class RdbContent implements RdbFileSink, ValueSink {
   }
 
   @Override
-  public void moduleAux(String module) {
-    modules.add(module);
+  public void moduleAux(ModuleInput aux) {
+    modules.add(aux.moduleName());
   }
 
   private void add(String of, String element) {

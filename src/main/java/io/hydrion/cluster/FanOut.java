@@ -1,0 +1,252 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.Suspension;
+import io.hydrion.execution.session.Session;
+import io.hydrion.memory.Reservation;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import io.hydrion.util.time.Clock;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a read that names no keys on all shards of a cluster, so that it covers every slot or fails.
+ * Each primary gets the client's command with a mark, finds its {@link Part} in it, and replies in
+ * whatever form the coordinator can merge. Used by one thread at a time.
+ */
+public final class FanOut {
+  /*
+   * The slots of a part follow from the coordinator's topology. A node answers only if it has that
+   * very topology, with a lease and no handover, both before and after it has read its keys. If one
+   * has not, both learn the newer topology, and all parts are asked for again.
+   *
+   * A slot that moves key by key is on two nodes. Its target is asked after its owner has answered,
+   * so a key that moves in between is found twice rather than never.
+   */
+  private static final String MARK = "_part";
+  private static final int MARK_WORDS = 4;
+
+  /** How long the topology may keep changing before the client gets TRYAGAIN. */
+  private static final long RETRY_MILLIS_MAX = 10_000;
+
+  private static final long RETRY_NANOS = 5_000_000;
+  private static final long CHECK_MILLIS = 20;
+
+  private final Cluster cluster;
+  private final Clock clock;
+  private final BiFunction<Node, byte[], CompletableFuture<byte[]>> sender;
+
+  /**
+   * Prepares it in a command's handler.
+   *
+   * @throws CommandError in a transaction or script, which cannot wait for other nodes
+   */
+  public FanOut(Cluster cluster, Request request) {
+    if (!request.mayBlock()) {
+      throw new CommandError(
+          "ERR '%s' spans all shards of a cluster, so it cannot run in a transaction or script"
+              .formatted(request.command().fullName()));
+    }
+    this.cluster = cluster;
+    clock = request.clock();
+    sender = cluster.senderFor(request.session());
+  }
+
+  /**
+   * What the primaries have replied, in the client's protocol version.
+   *
+   * @param mayRepeatKeys whether a key that was moving may be in two replies; the later is newer
+   */
+  public record Answers(List<byte[]> replies, boolean mayRepeatKeys) {}
+
+  /**
+   * Asks all primaries, with the client's permissions and in its database. It blocks, so it is for
+   * the task of {@link Suspension#await}.
+   *
+   * @param command its words, to which the mark is added
+   * @param memory grows by the replies
+   * @param check is called while it waits, and may throw to end that
+   * @throws CommandError with CLUSTERDOWN, TRYAGAIN, or the error of a node
+   * @throws NoMemoryException when the reservation cannot grow
+   */
+  public Answers run(List<byte[]> command, Reservation memory, Runnable check) {
+    long until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
+    long reserved = memory.bytes();
+    while (true) {
+      Topology topology = cluster.view().topology();
+      Round round = new Round(topology, command, memory, check);
+      List<Node> targets =
+          topology.moves().keySet().stream()
+              .flatMap(slot -> Stream.ofNullable(topology.target(slot)))
+              .distinct()
+              .toList();
+      if (round.ask(owners(topology), false) && round.ask(targets, true)) {
+        return new Answers(round.replies, !targets.isEmpty());
+      } else if (clock.monotonicMillis() > until) {
+        throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+      }
+      memory.add(reserved - memory.bytes());
+      clock.park(RETRY_NANOS);
+      check.run();
+    }
+  }
+
+  private static List<Node> owners(Topology topology) {
+    List<Node> owners = ScatterGather.primaries(topology);
+    int covered =
+        owners.stream()
+            .filter(node -> !node.hasFailed())
+            .mapToInt(node -> topology.slots(node.id()).cardinality())
+            .sum();
+    if (covered < Slots.COUNT) {
+      throw new CommandError(Cluster.DOWN);
+    }
+    return owners;
+  }
+
+  /** One attempt, under one topology. */
+  private final class Round {
+    final List<byte[]> replies = new ArrayList<>();
+    private final Topology topology;
+    private final List<byte[]> command;
+    private final Reservation memory;
+    private final Runnable check;
+
+    Round(Topology topology, List<byte[]> command, Reservation memory, Runnable check) {
+      this.topology = topology;
+      this.command = command;
+      this.memory = memory;
+      this.check = check;
+    }
+
+    /** False if a node has another topology. */
+    boolean ask(List<Node> nodes, boolean isForImports) {
+      RespWriter out = new RespWriter();
+      out.array(command.size() + MARK_WORDS);
+      command.forEach(out::bulk);
+      List.of(MARK, Long.toString(topology.epoch()), isForImports ? "1" : "0", cluster.id())
+          .forEach(out::bulk);
+      byte[] bytes = out.toBytes();
+      List<CompletableFuture<byte[]>> pending =
+          nodes.stream().map(node -> sender.apply(node, bytes)).toList();
+      boolean isComplete = true;
+      for (int i = 0; i < nodes.size(); i++) {
+        byte[] reply = await(pending.get(i));
+        if (reply[0] != '-') {
+          memory.grow(reply.length);
+          replies.add(reply);
+          continue;
+        }
+        String error = Bytes.string(reply, 1, reply.length - 3);
+        if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
+          throw new CommandError(error);
+        }
+        var unused = cluster.learn(nodes.get(i).id());
+        isComplete = false;
+      }
+      return isComplete;
+    }
+
+    private byte[] await(CompletableFuture<byte[]> reply) {
+      while (true) {
+        try {
+          return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+          check.run();
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+          throw new CommandError(Errors.INTERRUPTED);
+        } catch (ExecutionException e) {
+          throw new IllegalStateException(e);
+        }
+      }
+    }
+  }
+
+  /**
+   * The part of a command that a coordinator asks this node for.
+   *
+   * @return null if the command is a client's own
+   * @throws CommandError when this node cannot answer just now
+   */
+  public static @Nullable Part part(Request request, Cluster cluster) {
+    int mark = request.argc() - MARK_WORDS;
+    if (request.session().peer() != Session.Peer.NODE
+        || request.isNested()
+        || mark < 1
+        || !request.is(mark, MARK)) {
+      return null;
+    }
+    Topology topology = cluster.view().topology();
+    long epoch = request.integer(mark + 1);
+    if (epoch > topology.epoch()) {
+      var unused = cluster.learn(request.text(mark + 3));
+    }
+    BitSet slots = new BitSet();
+    if (request.integer(mark + 2) == 0) {
+      slots.or(topology.slots(cluster.id()));
+    } else {
+      topology.moves().forEach((slot, target) -> slots.set(slot, target.equals(cluster.id())));
+    }
+    if (epoch != topology.epoch()) {
+      throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+    }
+    Part part = new Part(cluster, epoch, slots, mark);
+    part.confirm();
+    return part;
+  }
+
+  /** The slots that one node answers for. It may have keys of others, too. Thread-safe. */
+  public static final class Part {
+    private final Cluster cluster;
+    private final long epoch;
+    private final BitSet slots;
+    private final int argc;
+
+    private Part(Cluster cluster, long epoch, BitSet slots, int argc) {
+      this.cluster = cluster;
+      this.epoch = epoch;
+      this.slots = slots;
+      this.argc = argc;
+    }
+
+    /** How many words the command has without the mark. */
+    public int argc() {
+      return argc;
+    }
+
+    public boolean contains(int slot) {
+      return slots.get(slot);
+    }
+
+    /**
+     * Checks that the slots have been here throughout. Call it after the last key has been read,
+     * and before the reply is written.
+     *
+     * @throws CommandError if not; the coordinator then asks again
+     */
+    public void confirm() {
+      TopologyView view = cluster.view();
+      if (!cluster.hasMajority() && !cluster.quorum().isInGracePeriod()) {
+        throw new CommandError(Cluster.DOWN);
+      } else if (view.topology().epoch() != epoch || view.isHolding() || !cluster.hasMajority()) {
+        throw new CommandError(SlotInterceptor.SLOTS_MOVING);
+      }
+    }
+  }
+}

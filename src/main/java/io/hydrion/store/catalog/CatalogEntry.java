@@ -1,0 +1,60 @@
+package io.hydrion.store.catalog;
+
+import io.hydrion.util.text.QuotedWords;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * A definition in a database, as the commands that create it. Strings have one character per byte.
+ *
+ * @param name unique in its database
+ * @param commands each as its words, starting with its name
+ */
+public record CatalogEntry(int database, String name, List<List<String>> commands) {
+  /** The order of a catalog. */
+  static final Comparator<CatalogEntry> ORDER =
+      Comparator.comparingInt(CatalogEntry::database).thenComparing(CatalogEntry::name);
+
+  public CatalogEntry {
+    if (database < 0 || commands.isEmpty() || commands.stream().anyMatch(List::isEmpty)) {
+      throw new IllegalArgumentException("it lacks a database or a command");
+    }
+    commands = commands.stream().map(List::copyOf).toList();
+  }
+
+  /**
+   * Reads what {@link #text} has written.
+   *
+   * @throws IllegalArgumentException when that is not the text of an entry
+   */
+  public static CatalogEntry of(String text) {
+    List<List<String>> lines = text.lines().map(CatalogEntry::words).toList();
+    if (lines.isEmpty() || lines.getFirst().size() != 2) {
+      throw new IllegalArgumentException("it does not begin with a database and a name");
+    }
+    List<String> id = lines.getFirst();
+    return new CatalogEntry(
+        Integer.parseInt(id.getFirst()), id.getLast(), lines.subList(1, lines.size()));
+  }
+
+  private static List<String> words(String line) {
+    List<String> words = QuotedWords.split(line);
+    if (words == null) {
+      throw new IllegalArgumentException("its quotes are unbalanced");
+    }
+    return words;
+  }
+
+  /** The database and the name, in printable ASCII. */
+  public String id() {
+    return QuotedWords.join(List.of(Integer.toString(database), name));
+  }
+
+  /** The {@link #id}, then a line of printable ASCII for each command. */
+  public String text() {
+    return commands.stream()
+        .map(QuotedWords::join)
+        .collect(Collectors.joining("\n", id() + "\n", ""));
+  }
+}
