@@ -1,0 +1,124 @@
+package io.hydrion.module.search.index;
+
+/** An immutable list of byte strings, packed into pages. None crosses the end of a page. */
+public final class ByteColumn {
+  private static final int PAGE_BITS = 16;
+  private static final int PAGE = 1 << PAGE_BITS;
+
+  /** What an array or a small object takes besides its elements, in bytes. */
+  static final int HEADER_BYTES = 20;
+
+  /** Each exactly as long as its strings. A string that fills a page or more has its own. */
+  private final byte[][] pages;
+
+  /** For each string, its page and its offset in that. */
+  private final int[] addresses;
+
+  private ByteColumn(byte[][] pages, int[] addresses) {
+    this.pages = pages;
+    this.addresses = addresses;
+  }
+
+  public int size() {
+    return addresses.length;
+  }
+
+  /** The array that has a string; it must not be changed. */
+  public byte[] page(int i) {
+    return pages[addresses[i] >>> PAGE_BITS];
+  }
+
+  public int offset(int i) {
+    return addresses[i] & (PAGE - 1);
+  }
+
+  public int length(int i) {
+    boolean isLast = i + 1 == addresses.length || (addresses[i + 1] ^ addresses[i]) >= PAGE;
+    return (isLast ? page(i).length : offset(i + 1)) - offset(i);
+  }
+
+  public byte[] copy(int i) {
+    return Bytes.copy(page(i), offset(i), length(i));
+  }
+
+  int compare(int i, ByteColumn other, int j) {
+    return Bytes.compare(page(i), offset(i), length(i), other.page(j), other.offset(j), other.length(j));
+  }
+
+  /** The index of a string in a sorted column; if it is not there, -1 less the place for it. */
+  public int find(byte[] wanted) {
+    int low = 0;
+    int high = addresses.length - 1;
+    while (low <= high) {
+      int middle = (low + high) >>> 1;
+      int order = Bytes.compare(page(middle), offset(middle), length(middle), wanted, 0, wanted.length);
+      if (order == 0) {
+        return middle;
+      } else if (order < 0) {
+        low = middle + 1;
+      } else {
+        high = middle - 1;
+      }
+    }
+    return -1 - low;
+  }
+
+  /** In a sorted column, the index of the first string that is not less than another. */
+  public int ceiling(byte[] wanted) {
+    int found = find(wanted);
+    return found < 0 ? -1 - found : found;
+  }
+
+  /** False also beyond the last string. */
+  public boolean startsWith(int i, byte[] prefix) {
+    return i < size()
+        && length(i) >= prefix.length
+        && Bytes.equal(page(i), offset(i), prefix, 0, prefix.length);
+  }
+
+  /** The heap that it takes. */
+  long bytes() {
+    long sum = 3L * HEADER_BYTES + (long) Integer.BYTES * addresses.length;
+    for (byte[] page : pages) {
+      sum += HEADER_BYTES + page.length;
+    }
+    return sum;
+  }
+
+  /** Collects the strings of a column, of up to 1 GB in all. */
+  static final class Builder {
+    private final List<byte[]> pages = new ArrayList<>();
+    private final IntArrayList addresses = new IntArrayList();
+    private final ByteSink page = new ByteSink();
+
+    int size() {
+      return addresses.size();
+    }
+
+    void add(byte[] from, int offset, int length) {
+      if (page.length() > 0 && page.length() + length >= PAGE) {
+        endPage();
+      }
+      addresses.add(pages.size() << PAGE_BITS | page.length());
+      page.write(from, offset, length);
+    }
+
+    void add(byte[] string) {
+      add(string, 0, string.length);
+    }
+
+    void add(ByteColumn from, int i) {
+      add(from.page(i), from.offset(i), from.length(i));
+    }
+
+    private void endPage() {
+      pages.add(Arrays.copyOf(page.bytes(), page.length()));
+      page.clear();
+    }
+
+    ByteColumn build() {
+      endPage();
+      return new ByteColumn(pages.toArray(byte[][]::new), addresses.toIntArray());
+    }
+  }
+}

@@ -1,0 +1,159 @@
+package io.hydrion.module.search.index;
+
+/**
+ * Some documents of an index, with their terms and columns. All of it is immutable, except for the
+ * deletions, which the index's monitor guards. Queries see those through a {@link SegmentView}.
+ */
+public final class IndexSegment {
+  private final DocumentTable documents;
+  private final ByteColumn terms;
+  private final ByteColumn postings;
+  private final long postingCount;
+  private final @Nullable NumberColumn[] numbers;
+
+  /** A sort key begins with a byte that is not part of it; it is empty if there is none. */
+  private final @Nullable ByteColumn[] sortKeys;
+
+  private final IndexSize size;
+  private final long weight;
+
+  /** For each document, how many were deleted up to and with it; 0 while it lives. */
+  private final int[] deletedAs;
+
+  private int deletions;
+  private long liveWeight;
+  private double liveLength;
+
+  /** The documents before this rank in the column of expiry times have been deleted. */
+  private int expiryRank;
+
+  /** Whether a merge is reading it. */
+  boolean isMerging;
+
+  private volatile boolean isRetired;
+
+  IndexSegment(
+      DocumentTable documents,
+      ByteColumn terms,
+      Postings.Writer lists,
+      @Nullable NumberColumn[] numbers,
+      @Nullable ByteColumn[] sortKeys) {
+    this.documents = documents;
+    this.terms = terms;
+    this.numbers = numbers;
+    this.sortKeys = sortKeys;
+    postings = lists.build();
+    postingCount = lists.postings();
+    deletedAs = new int[documents.size()];
+    for (int document = 0; document < documents.size(); document++) {
+      liveWeight += documents.weight(document);
+      liveLength += documents.length(document);
+    }
+    weight = liveWeight;
+    long columnBytes = 8L * numbers.length;
+    for (int i = 0; i < numbers.length; i++) {
+      columnBytes += numbers[i] instanceof NumberColumn column ? column.bytes() : 0;
+      columnBytes += sortKeys[i] instanceof ByteColumn column ? column.bytes() : 0;
+    }
+    long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletedAs.length;
+    size =
+        new IndexSize(
+            terms.bytes() + postings.bytes(),
+            documents.rowBytes() + ownBytes,
+            documents.keyBytes(),
+            columnBytes,
+            0);
+  }
+
+  public DocumentTable documents() {
+    return documents;
+  }
+
+  /** The dictionary, in ascending order; see {@link IndexTerms}. */
+  public ByteColumn terms() {
+    return terms;
+  }
+
+  /** The list of the term at an index of the dictionary. */
+  public Postings postings(int term) {
+    return new Postings(postings, term);
+  }
+
+  public long postingCount() {
+    return postingCount;
+  }
+
+  /** Null if no document has a number in that column. */
+  public @Nullable NumberColumn numbers(int column) {
+    return column < numbers.length ? numbers[column] : null;
+  }
+
+  /** A document's first number in a column; NaN if it has none. */
+  public double number(int column, int document) {
+    return numbers(column) instanceof NumberColumn values ? values.first(document) : Double.NaN;
+  }
+
+  /** A copy of a document's sort key or payload; null if it has none. */
+  public byte @Nullable [] sortKey(int column, int document) {
+    return sortKeys(column) instanceof ByteColumn keys && keys.length(document) > 0
+        ? Bytes.copy(keys.page(document), keys.offset(document) + 1, keys.length(document) - 1)
+        : null;
+  }
+
+  @Nullable ByteColumn sortKeys(int column) {
+    return column < sortKeys.length ? sortKeys[column] : null;
+  }
+
+  int columns() {
+    return numbers.length;
+  }
+
+  public IndexSize size() {
+    return size;
+  }
+
+  /** Whether its index has replaced it. It then learns of no more deletions. */
+  public boolean isRetired() {
+    return isRetired;
+  }
+
+  void retire() {
+    isRetired = true;
+  }
+
+  // ---- deletions
+
+  void delete(int document) {
+    deletedAs[document] = ++deletions;
+    liveWeight -= documents.weight(document);
+    liveLength -= documents.length(document);
+  }
+
+  /** Whether a document is among the first so many that were deleted. Any thread may ask. */
+  boolean isDeleted(int document, int amongFirst) {
+    int as = deletedAs[document];
+    return as != 0 && as <= amongFirst;
+  }
+
+  boolean isDeleted(int document) {
+    return deletedAs[document] != 0;
+  }
+
+  int liveCount() {
+    return documents.size() - deletions;
+  }
+
+  /** About how many of its bytes a merge would keep. */
+  long liveBytes() {
+    return deletions == 0 ? size.total() : (long) ((double) liveWeight / weight * size.total());
+  }
+
+  /** The segment as it is now. */
+  SegmentView view() {
+    NumberColumn expiries = numbers(DocumentAnalysis.EXPIRY_COLUMN);
+    while (expiries != null && expiryRank < expiries.size() && isDeleted(expiries.documentAt(expiryRank))) {
+      expiryRank++;
+    }
+    return new SegmentView(this, deletions, liveLength, expiryRank);
+  }
+}

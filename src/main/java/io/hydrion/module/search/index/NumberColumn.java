@@ -1,0 +1,115 @@
+package io.hydrion.module.search.index;
+
+/**
+ * The numbers that the documents of a segment have in one field, both by document and by value.
+ * A document may have none, or several. Immutable.
+ */
+public final class NumberColumn {
+  /** In the order of the documents. */
+  private final double[] values;
+
+  /** The document of each value; null if each has exactly one. */
+  private final int @Nullable [] documents;
+
+  /** The indexes of the values, from the least to the greatest. */
+  private final int[] order;
+
+  private NumberColumn(double[] values, int @Nullable [] documents) {
+    this.values = values;
+    this.documents = documents;
+    order = new int[values.length];
+    Arrays.setAll(order, i -> i);
+    DoubleArrays.radixSortIndirect(order, values, false);
+  }
+
+  /** How many numbers it has. */
+  public int size() {
+    return values.length;
+  }
+
+  /** Whether each document has exactly one number. */
+  public boolean isDense() {
+    return documents == null;
+  }
+
+  /** The first number of a document; NaN if it has none. */
+  public double first(int document) {
+    if (documents == null) {
+      return values[document];
+    }
+    int i = firstIndex(documents, document);
+    return i < documents.length && documents[i] == document ? values[i] : Double.NaN;
+  }
+
+  private static int firstIndex(int[] documents, int document) {
+    return search(documents.length, i -> documents[i] >= document);
+  }
+
+  /** How many of its numbers are less than this one. */
+  public int rankOf(double value) {
+    return search(order.length, rank -> valueAt(rank) >= value);
+  }
+
+  /** How many are less or equal. */
+  public int rankAfter(double value) {
+    return search(order.length, rank -> valueAt(rank) > value);
+  }
+
+  /** The first index from which on a condition holds. */
+  private static int search(int size, IntPredicate holds) {
+    int low = 0;
+    for (int high = size; low < high; ) {
+      int middle = (low + high) >>> 1;
+      if (holds.test(middle)) {
+        high = middle;
+      } else {
+        low = middle + 1;
+      }
+    }
+    return low;
+  }
+
+  public double valueAt(int rank) {
+    return values[order[rank]];
+  }
+
+  public int documentAt(int rank) {
+    return documents == null ? order[rank] : documents[order[rank]];
+  }
+
+  long bytes() {
+    return 4L * ByteColumn.HEADER_BYTES + (documents == null ? 12L : 16L) * values.length;
+  }
+
+  /** Collects numbers, in the order of their documents. */
+  static final class Builder {
+    private final DoubleStream.Builder values = DoubleStream.builder();
+    private final IntArrayList documents = new IntArrayList();
+    private boolean isDense = true;
+
+    void add(int document, double value) {
+      isDense &= document == documents.size();
+      values.add(value);
+      documents.add(document);
+    }
+
+    /** Adds the numbers of another segment's documents, except those whose new number is -1. */
+    void addAll(NumberColumn from, int[] newNumbers) {
+      for (int i = 0; i < from.values.length; i++) {
+        int document = newNumbers[from.documents == null ? i : from.documents[i]];
+        if (document >= 0) {
+          add(document, from.values[i]);
+        }
+      }
+    }
+
+    /** Null if there are none. */
+    @Nullable NumberColumn build(int documentCount) {
+      if (documents.isEmpty()) {
+        return null;
+      }
+      boolean isComplete = isDense && documents.size() == documentCount;
+      return new NumberColumn(values.build().toArray(), isComplete ? null : documents.toIntArray());
+    }
+  }
+}

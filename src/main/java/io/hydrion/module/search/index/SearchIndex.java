@@ -1,0 +1,413 @@
+package io.hydrion.module.search.index;
+
+/**
+ * The documents of one index. Thread-safe, if the callers take turns for each key.
+ *
+ * <p>A write is seen by every snapshot that is taken after it. It does a little merging itself, and
+ * leaves the rest to whoever calls {@link #merge} and {@link #link}. When that falls behind, writers
+ * assist.
+ */
+public final class SearchIndex {
+  /** How many documents the buffer collects, and how many bytes. A query may have to seal it. */
+  private static final int BUFFERED_MAX = 128;
+
+  private static final int BUFFERED_BYTES_MAX = 256 * 1024;
+
+  /** The size of the merges that follow a seal at once, in bytes. They take under a millisecond. */
+  private static final long QUICK_MERGE_BYTES = 48 * 1024;
+
+  /** The same once the buffer has been sealed so often without a call of {@link #merge}. */
+  private static final long ASSISTED_MERGE_BYTES = 1 << 20;
+
+  private static final int UNATTENDED_SEALS_MAX = 256;
+
+  /** By how many vectors the graphs may fall behind before writers assist. */
+  private static final int BACKLOG_MAX = 1024;
+
+  /**
+   * How indexing has gone.
+   *
+   * @param added how many documents have been added, also as new versions of others
+   * @param failures how often a document was left out because of its values
+   */
+  public record History(long added, long failures, String lastError, String lastKey) {}
+
+  /** A definition, and the number that goes into the fingerprints of its documents. */
+  private record Schema(IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
+
+  private final LongConsumer memory;
+  private volatile Schema schema;
+  private volatile @Nullable IndexSnapshot latest;
+  private volatile boolean isClosed;
+  private volatile int backlogAllowed = Integer.MAX_VALUE;
+
+  @GuardedBy("this")
+  private final Map<Long, DocumentAnalysis> buffer = new LinkedHashMap<>();
+
+  @GuardedBy("this")
+  private final List<IndexSegment> segments = new ArrayList<>();
+
+  @GuardedBy("this")
+  private long bufferedBytes;
+
+  @GuardedBy("this")
+  private long chargedBytes;
+
+  @GuardedBy("this")
+  private int unattendedSeals;
+
+  @GuardedBy("this")
+  private long added;
+
+  @GuardedBy("this")
+  private History failures = new History(0, 0, "", "");
+
+  /**
+   * An empty index.
+   *
+   * @param memory is told by how many bytes it grows or shrinks
+   */
+  public SearchIndex(IndexDefinition definition, LongConsumer memory) {
+    this.memory = memory;
+    schema = new Schema(definition, 0, vectors(definition, Map.of()));
+  }
+
+  private static Map<Integer, VectorIndex> vectors(
+      IndexDefinition definition, Map<Integer, VectorIndex> present) {
+    Map<Integer, VectorIndex> vectors = new HashMap<>(present);
+    for (IndexField field : definition.fields()) {
+      if (field.vector() instanceof IndexField.VectorOptions options) {
+        vectors.computeIfAbsent(
+            field.number(),
+            number ->
+                options.hasGraph()
+                    ? VectorIndex.hnsw(options.space(), options.m(), options.efConstruction())
+                    : VectorIndex.flat(options.space()));
+      }
+    }
+    return Map.copyOf(vectors);
+  }
+
+  /** Takes a definition with more fields or synonyms, for the documents that are written later. */
+  public synchronized void extend(IndexDefinition definition) {
+    schema = new Schema(definition, schema.version + 1, vectors(definition, schema.vectors));
+    latest = null;
+  }
+
+  // ---- writes
+
+  /**
+   * Makes the index agree with a key. A document with a value that does not fit is left out.
+   *
+   * @param content null if the key is gone, or has another type
+   * @throws NoMemoryException when the heap has no room; the index is then out of date
+   */
+  public void update(byte[] key, @Nullable DocumentContent content) {
+    Schema current = schema;
+    DocumentAnalysis document = null;
+    try {
+      if (content != null) {
+        document = DocumentAnalysis.read(current.definition, current.version, key, content);
+      }
+      if (document != null) {
+        if (has(document.label(), document.fingerprint())) {
+          return;
+        }
+        document.analyze();
+      }
+    } catch (CommandError e) {
+      countFailure(key, e.getMessage());
+      document = null;
+    }
+    if (replace(DocumentAnalysis.labelOf(key), document, current)) {
+      mergeQuickly();
+    }
+    for (int i = 0; i < 2 * current.vectors.size() && backlog() > backlogAllowed; i++) {
+      boolean unused = link();
+    }
+  }
+
+  private synchronized void countFailure(byte[] key, String error) {
+    String name = Bytes.string(key, 0, Math.min(key.length, 1024));
+    failures = new History(0, failures.failures + 1, error, name);
+  }
+
+  /** Returns whether it has sealed the buffer. */
+  private boolean replace(long label, @Nullable DocumentAnalysis document, Schema analyzedBy) {
+    if (document == null) {
+      schema.vectors.values().forEach(vectors -> vectors.remove(label));
+    } else {
+      List<List<byte[]>> byField = document.takeVectors();
+      analyzedBy.vectors.forEach(
+          (field, vectors) -> {
+            List<byte[]> own = byField.get(field);
+            vectors.replace(label, own.stream().mapToLong(v -> identity(document, v)).toArray(), own);
+          });
+    }
+    synchronized (this) {
+      if (isClosed) {
+        return false;
+      }
+      remove(label);
+      if (document != null) {
+        buffer.put(label, document);
+        bufferedBytes += document.bytes();
+        added++;
+        latest = null;
+      }
+      boolean isFull = buffer.size() >= BUFFERED_MAX || bufferedBytes >= BUFFERED_BYTES_MAX;
+      if (isFull) {
+        seal();
+      }
+      charge();
+      return isFull;
+    }
+  }
+
+  /** What finds a vector in a saved graph, so it is the same in every process. */
+  private static long identity(DocumentAnalysis document, byte[] vector) {
+    long seed = MurmurHash2.hash64(ByteBuffer.wrap(document.key()), 0, document.key().length, 0);
+    return MurmurHash2.hash64(ByteBuffer.wrap(vector), 0, vector.length, seed);
+  }
+
+  @GuardedBy("this")
+  private void remove(long label) {
+    if (buffer.remove(label) instanceof DocumentAnalysis old) {
+      bufferedBytes -= old.bytes();
+      return;
+    }
+    for (int i = 0; i < segments.size(); i++) {
+      IndexSegment segment = segments.get(i);
+      int document = segment.documents().find(label);
+      if (document >= 0 && !segment.isDeleted(document)) {
+        segment.delete(document);
+        latest = null;
+        if (segment.liveCount() == 0 && !segment.isMerging) {
+          segments.remove(i).retire();
+        }
+        return;
+      }
+    }
+  }
+
+  @GuardedBy("this")
+  private void seal() {
+    segments.add(SegmentBuilder.seal(List.copyOf(buffer.values()), schema.definition));
+    buffer.clear();
+    bufferedBytes = 0;
+    unattendedSeals++;
+  }
+
+  /**
+   * Reports the change in size. What a merge that is due will free counts as free already: else
+   * eviction would go on until that merge has been done.
+   */
+  @GuardedBy("this")
+  private void charge() {
+    long bytes = bufferedBytes + vectorBytes();
+    for (IndexSegment segment : segments) {
+      boolean isDue = SegmentMerge.isWasteful(segment, SegmentMerge.WASTE_WHILE_BUSY);
+      bytes += isDue ? segment.liveBytes() : segment.size().total();
+    }
+    memory.accept(bytes - chargedBytes);
+    chargedBytes = bytes;
+  }
+
+  /** Gives all memory back, and ignores later writes. Running queries keep their snapshots. */
+  public synchronized void close() {
+    isClosed = true;
+    segments.forEach(IndexSegment::retire);
+    segments.clear();
+    buffer.clear();
+    bufferedBytes = 0;
+    latest = null;
+    schema = new Schema(schema.definition, schema.version, Map.of());
+    charge();
+  }
+
+  public boolean isClosed() {
+    return isClosed;
+  }
+
+  // ---- reads
+
+  /** The documents as they are now. */
+  public IndexSnapshot snapshot() {
+    IndexSnapshot snapshot = latest;
+    if (snapshot != null) {
+      return snapshot;
+    }
+    boolean seals;
+    synchronized (this) {
+      seals = !buffer.isEmpty();
+      if (seals) {
+        seal();
+        charge();
+      }
+      snapshot = new IndexSnapshot(segments.stream().map(IndexSegment::view).toList(), schema.vectors);
+      latest = snapshot;
+    }
+    if (seals) {
+      mergeQuickly();
+    }
+    return snapshot;
+  }
+
+  /** A snapshot with just one key, as it is now; the caller keeps that from changing. */
+  public IndexSnapshot snapshotOf(byte[] key, DocumentContent content) {
+    Schema current = schema;
+    List<SegmentView> one = List.of();
+    if (contains(key)
+        && DocumentAnalysis.read(current.definition, current.version, key, content)
+            instanceof DocumentAnalysis document) {
+      document.analyze();
+      one = List.of(SegmentBuilder.seal(List.of(document), current.definition).view());
+    }
+    return new IndexSnapshot(one, current.vectors);
+  }
+
+  /** Whether a document of a snapshot is still the same; the caller keeps its key from changing. */
+  public boolean isCurrent(IndexSegment segment, int document) {
+    DocumentTable documents = segment.documents();
+    return (!segment.isRetired() && !segment.isDeleted(document))
+        || has(documents.label(document), documents.fingerprint(document));
+  }
+
+  public boolean contains(byte[] key) {
+    return fingerprint(DocumentAnalysis.labelOf(key)).isPresent();
+  }
+
+  private boolean has(long label, long fingerprint) {
+    return fingerprint(label).equals(OptionalLong.of(fingerprint));
+  }
+
+  private synchronized OptionalLong fingerprint(long label) {
+    if (buffer.get(label) instanceof DocumentAnalysis document) {
+      return OptionalLong.of(document.fingerprint());
+    }
+    for (IndexSegment segment : segments) {
+      int document = segment.documents().find(label);
+      if (document >= 0 && !segment.isDeleted(document)) {
+        return OptionalLong.of(segment.documents().fingerprint(document));
+      }
+    }
+    return OptionalLong.empty();
+  }
+
+  public synchronized History history() {
+    return new History(added, failures.failures, failures.lastError, failures.lastKey);
+  }
+
+  /** The heap that it takes, with the deleted documents that have not been merged away. */
+  public synchronized IndexSize size() {
+    IndexSize sum = new IndexSize(bufferedBytes, 0, 0, 0, vectorBytes());
+    for (IndexSegment segment : segments) {
+      sum = sum.plus(segment.size());
+    }
+    return sum;
+  }
+
+  private long vectorBytes() {
+    long bytes = 0;
+    for (VectorIndex vectors : schema.vectors.values()) {
+      bytes += vectors.bytes();
+    }
+    return bytes;
+  }
+
+  /** By the numbers of their fields. */
+  public Map<Integer, VectorIndex> vectors() {
+    return schema.vectors;
+  }
+
+  // ---- maintenance
+
+  private void mergeQuickly() {
+    boolean assists;
+    synchronized (this) {
+      assists = unattendedSeals > UNATTENDED_SEALS_MAX;
+    }
+    boolean unused =
+        merge(assists ? ASSISTED_MERGE_BYTES : QUICK_MERGE_BYTES, SegmentMerge.WASTE_WHILE_BUSY);
+  }
+
+  /**
+   * Does one merge, which may take a second, and needs as much memory as its result.
+   *
+   * @param isIdle whether to rewrite a segment even for a few deletions
+   * @return false if none is due, or the heap has no room for it
+   */
+  public boolean merge(boolean isIdle) {
+    synchronized (this) {
+      unattendedSeals = 0;
+      charge(); // the graphs may have changed
+    }
+    return merge(
+        Long.MAX_VALUE, isIdle ? SegmentMerge.WASTE_WHILE_IDLE : SegmentMerge.WASTE_WHILE_BUSY);
+  }
+
+  private boolean merge(long bytesMax, int waste) {
+    SegmentMerge merge;
+    synchronized (this) {
+      merge = SegmentMerge.choose(segments, bytesMax, waste);
+      if (merge == null || (merge.bytes() > Heap.UNCHECKED_MAX && !Heap.fits(2 * merge.bytes()))) {
+        return false;
+      }
+      merge.sources().forEach(source -> source.isMerging = true);
+    }
+    IndexSegment result = null;
+    try {
+      result = merge.run();
+    } finally {
+      finish(merge, result);
+    }
+    return true;
+  }
+
+  private synchronized void finish(SegmentMerge merge, @Nullable IndexSegment result) {
+    List<IndexSegment> sources = merge.sources();
+    sources.forEach(source -> source.isMerging = false);
+    if (result != null && !isClosed) {
+      merge.catchUp(result);
+      int first = segments.indexOf(sources.getFirst());
+      segments.subList(first, first + sources.size()).clear();
+      sources.forEach(IndexSegment::retire);
+      if (result.liveCount() > 0) {
+        segments.add(first, result);
+      }
+      latest = null;
+      charge();
+    }
+  }
+
+  /** How many vectors wait for {@link #link}. */
+  public int backlog() {
+    int backlog = 0;
+    for (VectorIndex vectors : schema.vectors.values()) {
+      backlog += vectors.backlog();
+    }
+    return backlog;
+  }
+
+  /** Makes writers assist once the backlog grows much beyond its least size from now on. */
+  public void limitBacklog() {
+    backlogAllowed = Math.min(backlogAllowed, backlog() + BACKLOG_MAX);
+  }
+
+  /** Lifts that limit, while a scan adds the vectors of all keys. */
+  public void allowBacklog() {
+    backlogAllowed = Integer.MAX_VALUE;
+  }
+
+  /** Links or frees one vector of each graph; false if there was none. */
+  public boolean link() {
+    boolean hasWorked = false;
+    for (VectorIndex vectors : schema.vectors.values()) {
+      hasWorked |= vectors.step();
+    }
+    synchronized (this) {
+      charge();
+    }
+    return hasWorked;
+  }
+}

@@ -1,0 +1,87 @@
+package io.hydrion.module.search.index;
+
+/** Makes the first segment of some documents. */
+final class SegmentBuilder {
+  private static final byte[] PRESENT = {1};
+
+  private SegmentBuilder() {}
+
+  static IndexSegment seal(List<DocumentAnalysis> documents, IndexDefinition definition) {
+    ByteColumn.Builder keys = new ByteColumn.Builder();
+    documents.forEach(document -> keys.add(document.key()));
+    DocumentTable table = new DocumentTable(keys.build());
+    Map<String, IntArrayList> occurrences = new HashMap<>();
+    int columns = 0;
+    for (int number = 0; number < documents.size(); number++) {
+      DocumentAnalysis document = documents.get(number);
+      table.set(number, document);
+      columns = Math.max(columns, document.columns());
+      for (int i = 0; i < document.terms().size(); i++) {
+        IntArrayList list =
+            occurrences.computeIfAbsent(document.terms().get(i), term -> new IntArrayList(3));
+        list.add(number);
+        list.add(document.fieldOf(i));
+        list.add(document.positionOf(i));
+      }
+    }
+    String[] sorted = occurrences.keySet().toArray(String[]::new);
+    Arrays.sort(sorted);
+    ByteColumn.Builder terms = new ByteColumn.Builder();
+    Postings.Writer lists = new Postings.Writer();
+    for (String term : sorted) {
+      terms.add(Bytes.of(term));
+      writeList(requireNonNull(occurrences.get(term)), lists, table, definition);
+    }
+    @Nullable NumberColumn[] numbers = new NumberColumn[columns];
+    @Nullable ByteColumn[] sortKeys = new ByteColumn[columns];
+    for (int column = 0; column < columns; column++) {
+      numbers[column] = numbers(documents, column);
+      sortKeys[column] = sortKeys(documents, column);
+    }
+    return new IndexSegment(table, terms.build(), lists, numbers, sortKeys);
+  }
+
+  /** Writes a term's occurrences, each given as document, field and position. */
+  private static void writeList(
+      IntArrayList occurrences, Postings.Writer out, DocumentTable table, IndexDefinition definition) {
+    float frequency = 0;
+    for (int i = 0; i < occurrences.size(); i += 3) {
+      int document = occurrences.getInt(i);
+      int field = occurrences.getInt(i + 1);
+      if (field != DocumentAnalysis.NO_FIELD) {
+        out.addOccurrence(field, occurrences.getInt(i + 2));
+        frequency += definition.weight(field);
+      }
+      if (i + 3 == occurrences.size() || occurrences.getInt(i + 3) != document) {
+        out.endPosting(document);
+        table.raiseFrequency(document, frequency);
+        frequency = 0;
+      }
+    }
+    out.endList();
+  }
+
+  private static @Nullable NumberColumn numbers(List<DocumentAnalysis> documents, int column) {
+    NumberColumn.Builder builder = null;
+    for (int number = 0; number < documents.size(); number++) {
+      if (documents.get(number).numbers(column) instanceof double[] values) {
+        builder = builder == null ? new NumberColumn.Builder() : builder;
+        for (double value : values) {
+          builder.add(number, value);
+        }
+      }
+    }
+    return builder == null ? null : builder.build(documents.size());
+  }
+
+  private static @Nullable ByteColumn sortKeys(List<DocumentAnalysis> documents, int column) {
+    if (documents.stream().allMatch(document -> document.sortKey(column) == null)) {
+      return null;
+    }
+    ByteColumn.Builder builder = new ByteColumn.Builder();
+    for (DocumentAnalysis document : documents) {
+      builder.add(document.sortKey(column) instanceof byte[] key ? Bytes.concat(PRESENT, key) : Bytes.EMPTY);
+    }
+    return builder.build();
+  }
+}

@@ -1,0 +1,191 @@
+package io.hydrion.module.search.index;
+
+/**
+ * The merge of adjacent segments into one without their deleted documents. {@link #choose} and
+ * {@link #catchUp} need the index's monitor; {@link #run} needs none.
+ */
+final class SegmentMerge {
+  /** A merge makes each document's segment at least so much larger, so there are few of them. */
+  private static final int GROWTH = 4;
+
+  private static final int SOURCES_MAX = 32;
+  private static final int DOCUMENTS_MAX = 1 << 18;
+
+  /** The size up to which segments grow, in bytes. */
+  static final long BYTES_MAX = 64 << 20;
+
+  /** A segment is rewritten once one part in so many is deleted. */
+  static final int WASTE_WHILE_BUSY = 5;
+
+  /** The same while nothing is being written. */
+  static final int WASTE_WHILE_IDLE = 32;
+
+  private final List<SegmentView> sources;
+  private final long bytes;
+
+  /** For each source and document, its number in the result, or -1. */
+  private final int[][] newNumbers;
+
+  private SegmentMerge(List<IndexSegment> segments) {
+    sources = segments.stream().map(IndexSegment::view).toList();
+    bytes = segments.stream().mapToLong(IndexSegment::liveBytes).sum();
+    newNumbers = new int[segments.size()][];
+  }
+
+  /**
+   * A merge that is due, of the newest segments if there is a choice; null if there is none.
+   *
+   * @param waste see {@link #WASTE_WHILE_BUSY}
+   */
+  static @Nullable SegmentMerge choose(List<IndexSegment> segments, long bytesMax, int waste) {
+    for (int last = segments.size() - 1; last >= 0; last--) {
+      int first = -1;
+      long bytes = 0;
+      long largest = 0;
+      int documents = 0;
+      for (int i = last; i >= 0 && last - i < SOURCES_MAX && !segments.get(i).isMerging; i--) {
+        IndexSegment segment = segments.get(i);
+        bytes += segment.liveBytes();
+        largest = Math.max(largest, segment.liveBytes());
+        documents += segment.liveCount();
+        if (bytes > bytesMax || (i < last && (bytes > BYTES_MAX || documents > DOCUMENTS_MAX))) {
+          break;
+        } else if (i == last ? isWasteful(segment, waste) : bytes >= GROWTH * largest) {
+          first = i;
+        }
+      }
+      if (first >= 0) {
+        return new SegmentMerge(segments.subList(first, last + 1));
+      }
+    }
+    return null;
+  }
+
+  static boolean isWasteful(IndexSegment segment, int waste) {
+    return (segment.size().total() - segment.liveBytes()) * waste >= segment.size().total();
+  }
+
+  List<IndexSegment> sources() {
+    return sources.stream().map(SegmentView::segment).toList();
+  }
+
+  /** About the size of the result. */
+  long bytes() {
+    return bytes;
+  }
+
+  IndexSegment run() {
+    DocumentTable table = documents();
+    ByteColumn.Builder terms = new ByteColumn.Builder();
+    Postings.Writer lists = new Postings.Writer();
+    mergeTerms(terms, lists);
+    int columns = sources().stream().mapToInt(IndexSegment::columns).max().orElseThrow();
+    @Nullable NumberColumn[] numbers = new NumberColumn[columns];
+    @Nullable ByteColumn[] sortKeys = new ByteColumn[columns];
+    for (int column = 0; column < columns; column++) {
+      NumberColumn.Builder builder = new NumberColumn.Builder();
+      for (int i = 0; i < sources.size(); i++) {
+        if (source(i).numbers(column) instanceof NumberColumn from) {
+          builder.addAll(from, newNumbers[i]);
+        }
+      }
+      numbers[column] = builder.build(table.size());
+      sortKeys[column] = sortKeys(column);
+    }
+    return new IndexSegment(table, terms.build(), lists, numbers, sortKeys);
+  }
+
+  private IndexSegment source(int i) {
+    return sources.get(i).segment();
+  }
+
+  private DocumentTable documents() {
+    ByteColumn.Builder keys = new ByteColumn.Builder();
+    for (int i = 0; i < sources.size(); i++) {
+      newNumbers[i] = new int[sources.get(i).size()];
+      for (int document = 0; document < newNumbers[i].length; document++) {
+        boolean isLive = sources.get(i).isLive(document);
+        newNumbers[i][document] = isLive ? keys.size() : -1;
+        if (isLive) {
+          keys.add(source(i).documents().keys(), document);
+        }
+      }
+    }
+    DocumentTable table = new DocumentTable(keys.build());
+    forEachKept((from, document, number) -> table.copy(number, from.documents(), document));
+    return table;
+  }
+
+  private interface Kept {
+    void accept(IndexSegment from, int document, int newNumber);
+  }
+
+  private void forEachKept(Kept action) {
+    for (int i = 0; i < sources.size(); i++) {
+      for (int document = 0; document < newNumbers[i].length; document++) {
+        if (newNumbers[i][document] >= 0) {
+          action.accept(source(i), document, newNumbers[i][document]);
+        }
+      }
+    }
+  }
+
+  private void mergeTerms(ByteColumn.Builder terms, Postings.Writer lists) {
+    ByteColumn[] dictionaries = sources().stream().map(IndexSegment::terms).toArray(ByteColumn[]::new);
+    int[] next = new int[dictionaries.length];
+    while (true) {
+      int least = -1;
+      long withLeast = 0; // a bit for each source
+      for (int i = 0; i < next.length; i++) {
+        if (next[i] < dictionaries[i].size()) {
+          int order = least < 0 ? -1 : dictionaries[i].compare(next[i], dictionaries[least], next[least]);
+          least = order < 0 ? i : least;
+          withLeast = order > 0 ? withLeast : (order < 0 ? 0 : withLeast) | 1L << i;
+        }
+      }
+      if (least < 0) {
+        return;
+      }
+      for (; withLeast != 0; withLeast &= withLeast - 1) {
+        int i = Long.numberOfTrailingZeros(withLeast);
+        Postings from = source(i).postings(next[i]++);
+        for (int document = -1; (document = from.advance(document + 1)) != Postings.END; ) {
+          if (newNumbers[i][document] >= 0) {
+            lists.copyPosting(newNumbers[i][document], from);
+          }
+        }
+      }
+      if (lists.endList()) {
+        terms.add(dictionaries[least], next[least] - 1);
+      }
+    }
+  }
+
+  private @Nullable ByteColumn sortKeys(int column) {
+    if (sources.stream().allMatch(view -> view.segment().sortKeys(column) == null)) {
+      return null;
+    }
+    ByteColumn.Builder builder = new ByteColumn.Builder();
+    forEachKept(
+        (from, document, number) -> {
+          if (from.sortKeys(column) instanceof ByteColumn keys) {
+            builder.add(keys, document);
+          } else {
+            builder.add(Bytes.EMPTY);
+          }
+        });
+    return builder.build();
+  }
+
+  /** Repeats in the result the deletions that were made during {@link #run}. */
+  void catchUp(IndexSegment result) {
+    if (sources.stream().anyMatch(view -> view.size() - view.deletions() > view.segment().liveCount())) {
+      forEachKept(
+          (from, document, number) -> {
+            if (from.isDeleted(document)) {
+              result.delete(number);
+            }
+          });
+    }
+  }
+}

@@ -1,0 +1,265 @@
+package io.hydrion.module.search.query;
+
+/** Looks the terms of clauses up in a snapshot, and makes their matchers for each segment. */
+final class ClauseCompiler {
+  /** A clause that is ready to run. */
+  interface Source {
+    /** A new matcher for the segment at an index; null if it would find nothing. */
+    @Nullable ClauseMatcher open(int segment);
+  }
+
+  /** Up to so many postings, the deleted ones are counted rather than estimated. */
+  private static final int COUNTED_MAX = 64;
+
+  /** A range with one in so many documents or more is tested where needed, rather than listed. */
+  private static final int WIDE_RANGE = 8;
+
+  private final List<SegmentView> views;
+  private final IndexDefinition definition;
+  private final QueryOptions options;
+  private final QueryWork work;
+  private final Function<VectorQuery, LongSet> vectorsWithin;
+  private final long count;
+  private final double averageLength;
+
+  ClauseCompiler(
+      IndexSnapshot snapshot, IndexDefinition definition, QueryOptions options, QueryWork work,
+      Function<VectorQuery, LongSet> vectorsWithin) {
+    this.definition = definition;
+    this.options = options;
+    this.work = work;
+    this.vectorsWithin = vectorsWithin;
+    views = snapshot.segments();
+    count = snapshot.count();
+    averageLength = snapshot.averageLength();
+  }
+
+  /**
+   * Prepares a clause.
+   *
+   * @param needsPositions whether it is within a phrase or a limit on distances
+   */
+  Source compile(Clause clause, boolean needsPositions) {
+    work.spend(views.size());
+    return switch (clause) {
+      case Clause.Constant constant -> constant == Clause.Constant.ALL ? this::all : segment -> null;
+      case Clause.Term term -> term(Bytes.of(term.term()), term.fields());
+      case Clause.Expansion expansion -> expansion(expansion, needsPositions);
+      case Clause.And and -> and(and, compile(and.clauses(), needsPositions || and.needsPositions()));
+      case Clause.Or or -> or(compile(or.clauses(), needsPositions));
+      case Clause.Not not -> not(compile(not.clause(), false));
+      case Clause.Maybe maybe -> or(List.of(compile(maybe.clause(), needsPositions), not(segment -> null)));
+      case Clause.Boost boost -> {
+        Source inner = compile(boost.clause(), needsPositions);
+        yield segment -> inner.open(segment) instanceof ClauseMatcher found ? found.times(boost.weight()) : null;
+      }
+      case Clause.Range range -> numbers(range.field(), (column, size) -> range(range, column, size));
+      case Clause.Circle circle -> numbers(circle.field(), (column, size) -> circle(circle, column, size));
+      case Clause.Labels keys -> labels(keys.labels());
+      case Clause.Within within -> labels(vectorsWithin.apply(within.query()));
+    };
+  }
+
+  private List<Source> compile(List<Clause> clauses, boolean needsPositions) {
+    List<Source> sources = new ArrayList<>(clauses.size());
+    clauses.forEach(clause -> sources.add(compile(clause, needsPositions)));
+    return sources;
+  }
+
+  /** Every document counts as having a word once. */
+  private ClauseMatcher all(int segment) {
+    DocumentTable table = views.get(segment).segment().documents();
+    return ClauseMatcher.scan(
+        table.size(), document -> true, document -> options.scorer.weigh(1, table, document, averageLength), work);
+  }
+
+  Source and(Clause.And clause, List<Source> sources) {
+    return segment -> {
+      List<ClauseMatcher> parts = new ArrayList<>(sources.size());
+      for (Source source : sources) {
+        ClauseMatcher part = source.open(segment);
+        if (part == null) {
+          return null;
+        }
+        parts.add(part);
+      }
+      return new IntersectionMatcher(parts, clause, work);
+    };
+  }
+
+  private Source or(List<Source> sources) {
+    return segment -> {
+      work.spend(sources.size());
+      List<ClauseMatcher> parts = new ArrayList<>();
+      for (Source source : sources) {
+        if (source.open(segment) instanceof ClauseMatcher part) {
+          parts.add(part);
+        }
+      }
+      return UnionMatcher.of(parts, options.scorer == Scorer.DISMAX);
+    };
+  }
+
+  private Source not(Source source) {
+    return segment -> {
+      ClauseMatcher unwanted = source.open(segment);
+      return ClauseMatcher.scan(
+          views.get(segment).size(),
+          document -> unwanted == null || unwanted.seek(document) != document,
+          document -> 0,
+          work);
+    };
+  }
+
+  // ---- terms
+
+  private Source term(byte[] term, @Nullable BitSet fields) {
+    work.reserve(256L + (long) Integer.BYTES * views.size());
+    work.spend(20L * views.size());
+    int[] places = new int[views.size()];
+    double having = 0;
+    for (int i = 0; i < places.length; i++) {
+      places[i] = views.get(i).segment().terms().find(term);
+      having += places[i] < 0 ? 0 : liveCount(views.get(i), places[i]);
+    }
+    double idf = options.scorer.idf(having, count);
+    return segment -> {
+      if (places[segment] < 0) {
+        return null;
+      }
+      IndexSegment in = views.get(segment).segment();
+      return new TermMatcher(
+          in.postings(places[segment]),
+          fields,
+          definition,
+          (document, frequency) -> idf * options.scorer.weigh(frequency, in.documents(), document, averageLength),
+          work);
+    };
+  }
+
+  private static double liveCount(SegmentView view, int term) {
+    Postings postings = view.segment().postings(term);
+    if (view.deletions() == 0 || postings.count() > COUNTED_MAX) {
+      return postings.count() * (1 - (double) view.deletions() / view.size());
+    }
+    int live = 0;
+    for (int document = -1; (document = postings.advance(document + 1)) != Postings.END; ) {
+      live += view.isLive(document) ? 1 : 0;
+    }
+    return live;
+  }
+
+  /** Beyond the limit of expansions, all documents are still found, but with the same score. */
+  private Source expansion(Clause.Expansion clause, boolean needsPositions) {
+    TermPattern pattern = clause.pattern();
+    Set<String> terms = new TreeSet<>();
+    for (int i = 0; i < views.size() && terms.size() <= options.expansionsMax && pattern.isText(); i++) {
+      ByteColumn dictionary = views.get(i).segment().terms();
+      forEachTerm(
+          pattern,
+          dictionary,
+          term -> {
+            work.reserve(64L + dictionary.length(term));
+            terms.add(Bytes.string(dictionary.copy(term)));
+            return terms.size() <= options.expansionsMax;
+          });
+    }
+    if (pattern.isText() && terms.size() <= options.expansionsMax) {
+      return or(terms.stream().map(term -> term(Bytes.of(term), clause.fields())).toList());
+    } else if (pattern.isText() && needsPositions) {
+      throw new CommandError("Max prefix expansions limit was reached within SLOP or INORDER");
+    }
+    return segment -> {
+      IndexSegment in = views.get(segment).segment();
+      BitSet found = newSet(in.documents().size());
+      forEachTerm(
+          pattern,
+          in.terms(),
+          term -> {
+            ClauseMatcher having = new TermMatcher(in.postings(term), clause.fields(), definition, (d, f) -> 0, work);
+            while (having.seek(having.document + 1) != ClauseMatcher.END) {
+              found.set(having.document);
+            }
+            return true;
+          });
+      return ClauseMatcher.of(found, pattern.isText() ? 1 : 0);
+    };
+  }
+
+  /** Passes on the index of each matching term, as long as more are wanted. */
+  private void forEachTerm(TermPattern pattern, ByteColumn terms, IntPredicate wantsMore) {
+    for (int i = terms.ceiling(pattern.start()); terms.startsWith(i, pattern.start()); i++) {
+      if (pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work) && !wantsMore.test(i)) {
+        return;
+      }
+    }
+  }
+
+  // ---- sets of documents
+
+  private BitSet newSet(int size) {
+    work.reserve(64L + size / Byte.SIZE);
+    return new BitSet(size);
+  }
+
+  private Source labels(LongSet labels) {
+    return segment -> {
+      work.spend(2L * labels.size());
+      SegmentView view = views.get(segment);
+      BitSet found = null;
+      for (LongIterator each = labels.iterator(); each.hasNext(); ) {
+        int document = view.find(each.nextLong());
+        if (document >= 0) {
+          found = found == null ? newSet(view.size()) : found;
+          found.set(document);
+        }
+      }
+      return found == null ? null : ClauseMatcher.of(found, 0);
+    };
+  }
+
+  private Source numbers(IndexField field, BiFunction<NumberColumn, Integer, ClauseMatcher> matcher) {
+    return segment ->
+        !field.has(IndexField.Flag.NOINDEX)
+                && views.get(segment).segment().numbers(field.column()) instanceof NumberColumn column
+            ? matcher.apply(column, views.get(segment).size())
+            : null;
+  }
+
+  private ClauseMatcher range(Clause.Range range, NumberColumn column, int size) {
+    double min = range.min().value();
+    double max = range.max().value();
+    int from = range.min().isExcluded() ? column.rankAfter(min) : column.rankOf(min);
+    int to = range.max().isExcluded() ? column.rankOf(max) : column.rankAfter(max);
+    if (column.isDense() && to - from > size / WIDE_RANGE) {
+      double least = column.valueAt(from);
+      double greatest = column.valueAt(to - 1);
+      return ClauseMatcher.scan(
+          size, document -> column.first(document) >= least && column.first(document) <= greatest, document -> 0, work);
+    }
+    work.spend(40 + Math.max(0, to - from) / 2);
+    BitSet found = newSet(size);
+    for (int rank = from; rank < to; rank++) {
+      found.set(column.documentAt(rank));
+    }
+    return ClauseMatcher.of(found, 0);
+  }
+
+  private ClauseMatcher circle(Clause.Circle circle, NumberColumn column, int size) {
+    GeoShape shape = new GeoShape();
+    shape.center(circle.longitude(), circle.latitude());
+    shape.circle(circle.meters(), 1);
+    shape.cover();
+    BitSet found = newSet(size);
+    for (int cell = 0; cell < shape.cells(); cell++) {
+      int end = column.rankOf((double) shape.end(cell));
+      for (int rank = column.rankOf((double) shape.first(cell)); rank < end; rank++) {
+        work.spend(5);
+        if (shape.contains((long) column.valueAt(rank))) {
+          found.set(column.documentAt(rank));
+        }
+      }
+    }
+    return ClauseMatcher.of(found, 0);
+  }
+}

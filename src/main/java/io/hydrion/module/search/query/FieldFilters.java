@@ -1,0 +1,157 @@
+package io.hydrion.module.search.query;
+
+import io.hydrion.module.search.query.Clause.Bound;
+import io.hydrion.module.search.schema.IndexField.Flag;
+import io.hydrion.module.search.schema.IndexField.Type;
+
+/** Reads the clauses of a query that are about tags, numbers, places and vectors. */
+final class FieldFilters {
+  private static final Bound LOWEST = new Bound(Double.NEGATIVE_INFINITY, false);
+  private static final Bound HIGHEST = new Bound(Double.POSITIVE_INFINITY, false);
+  private static final Set<String> SHAPES = Set.of("WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT");
+
+  private final QueryText in;
+  private final QueryOptions options;
+  private final Runnable counter;
+  private final List<VectorQuery> vectorQueries;
+
+  /**
+   * Reads from a text.
+   *
+   * @param counter is called for each tag
+   * @param vectorQueries gets those that are read
+   */
+  FieldFilters(QueryText in, QueryOptions options, Runnable counter, List<VectorQuery> vectorQueries) {
+    this.in = in;
+    this.options = options;
+    this.counter = counter;
+    this.vectorQueries = vectorQueries;
+  }
+
+  /**
+   * Reads what is in braces or brackets.
+   *
+   * @param field gives the field once its type is known; null: the clause finds nothing
+   */
+  Clause parse(Function<Type, @Nullable IndexField> field) {
+    if (in.accept("{")) {
+      return tags(field.apply(Type.TAG));
+    }
+    in.expect("[");
+    if (options.dialect > 1 && in.accept("VECTOR_RANGE")) {
+      String radius = in.argument();
+      VectorQuery query = vector(requireNonNull(field.apply(Type.VECTOR)));
+      query.set("RADIUS", radius);
+      in.expect("]");
+      return new Clause.Within(query);
+    }
+    List<String> words = new ArrayList<>();
+    while (words.size() <= 4 && !in.accept("]")) {
+      words.add(in.argument());
+    }
+    if (words.size() == 4) {
+      return field.apply(Type.GEO) instanceof IndexField geo ? Clause.Circle.of(geo, words) : Clause.Constant.NOTHING;
+    } else if (words.size() == 2 && SHAPES.contains(words.getFirst().toUpperCase(Locale.ROOT))) {
+      throw new CommandError("GEOSHAPE queries are not supported");
+    } else if (words.size() != 2 && (words.size() != 1 || words.getFirst().startsWith("("))) {
+      throw in.syntaxError();
+    }
+    Bound min = bound(words.getFirst());
+    Bound max = bound(words.getLast());
+    return field.apply(Type.NUMERIC) instanceof IndexField numeric
+        ? new Clause.Range(numeric, min, max)
+        : Clause.Constant.NOTHING;
+  }
+
+  private Bound bound(String text) {
+    if (Bound.of(text) instanceof Bound bound) {
+      return bound;
+    }
+    throw in.syntaxError();
+  }
+
+  /** Reads an operator such as {@code >=}, and a number. */
+  Clause comparison(IndexField field) {
+    for (String operator : List.of("==", "!=", ">=", "<=", ">", "<")) {
+      if (in.accept(operator)) {
+        Bound bound = new Bound(bound(in.argument()).value(), operator.length() == 1);
+        Clause range =
+            new Clause.Range(
+                field,
+                operator.startsWith("<") ? LOWEST : bound,
+                operator.startsWith(">") ? HIGHEST : bound);
+        return operator.equals("!=") ? new Clause.Not(range) : range;
+      }
+    }
+    throw in.syntaxError();
+  }
+
+  /** Reads the parameter with a query's vector. */
+  VectorQuery vector(IndexField field) {
+    in.expect("$");
+    vectorQueries.add(new VectorQuery(field, in.parameter()));
+    return vectorQueries.getLast();
+  }
+
+  private Clause tags(@Nullable IndexField field) {
+    List<Clause> tags = new ArrayList<>();
+    do {
+      counter.run();
+      tags.add(tag(field));
+    } while (in.accept("|"));
+    in.expect("}");
+    while (options.dialect == 1 && in.peek() == '}') {
+      in.expect("}");
+    }
+    return tags.size() == 1 ? tags.getFirst() : new Clause.Or(tags);
+  }
+
+  /** Unlike Redis, it takes most punctuation as part of the tag, also without a backslash. */
+  private Clause tag(@Nullable IndexField field) {
+    boolean isWildcard = in.peek() == 'w' && in.peek(1) == '\'' && in.accept("w");
+    boolean isSuffix = !isWildcard && in.accept("*");
+    String tag;
+    if (in.peek(0) == '"' || in.peek(0) == '\'') {
+      tag = isWildcard ? in.quoted() : TextTokenizer.unescape(in.quoted());
+    } else if (options.dialect > 1 && in.acceptHere("$")) {
+      tag = in.parameter();
+    } else {
+      List<String> words = new ArrayList<>();
+      do {
+        words.add(TextTokenizer.unescape(in.until(" \t\r\n|{}*")));
+        if (words.getLast().isEmpty()) {
+          throw in.syntaxError();
+        }
+      } while (in.peek(0) <= ' ' && "|{}*".indexOf(in.peek()) < 0);
+      tag = String.join(" ", words);
+    }
+    boolean isPrefix = !isWildcard && in.acceptHere("*");
+    if (field == null) {
+      return Clause.Constant.NOTHING;
+    } else if (isWildcard || isPrefix || isSuffix) {
+      TermPattern.Kind kind = isWildcard ? TermPattern.Kind.WILDCARD : affix(isPrefix, isSuffix);
+      return pattern(kind, IndexTerms.tags(field), field.normalize(tag), 0, null);
+    } else if (tag.isEmpty() && !field.has(Flag.INDEXEMPTY)) {
+      throw emptyNotIndexed();
+    }
+    return new Clause.Term(IndexTerms.tags(field) + field.normalize(tag), null);
+  }
+
+  static TermPattern.Kind affix(boolean isPrefix, boolean isSuffix) {
+    return !isSuffix ? TermPattern.Kind.PREFIX : isPrefix ? TermPattern.Kind.INFIX : TermPattern.Kind.SUFFIX;
+  }
+
+  Clause pattern(TermPattern.Kind kind, String space, String text, int distance, @Nullable BitSet fields) {
+    boolean isAffix = kind != TermPattern.Kind.WILDCARD && kind != TermPattern.Kind.FUZZY;
+    if (text.length() > TermPattern.LENGTH_MAX) {
+      throw new CommandError("A pattern may have at most " + TermPattern.LENGTH_MAX + " bytes");
+    }
+    return isAffix && text.length() < options.prefixLengthMin
+        ? Clause.Constant.NOTHING
+        : new Clause.Expansion(new TermPattern(kind, space, text, distance), fields);
+  }
+
+  static CommandError emptyNotIndexed() {
+    return new CommandError("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+  }
+}

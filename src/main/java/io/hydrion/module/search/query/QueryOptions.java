@@ -1,0 +1,111 @@
+package io.hydrion.module.search.query;
+
+/** The options of a command that decide what its query means, and how matches are scored. */
+public final class QueryOptions {
+  /** No limit on the distance between words. */
+  static final int ANY_SLOP = Integer.MAX_VALUE;
+
+  final Map<String, String> parameters = new HashMap<>();
+  final int prefixLengthMin;
+  final int expansionsMax;
+  int dialect;
+  boolean isVerbatim;
+  boolean keepsStopWords;
+  @Nullable StemLanguage language;
+  int slop = ANY_SLOP;
+  boolean isInOrder;
+  @Nullable List<String> inFields;
+  Scorer scorer = Scorer.BM25STD;
+  double tanhFactor = 4;
+  String payload = "";
+
+  /**
+   * The defaults.
+   *
+   * @param prefixLengthMin a shorter prefix, suffix or infix finds nothing
+   * @param expansionsMax up to so many terms of a pattern are scored
+   */
+  public QueryOptions(int dialect, int prefixLengthMin, int expansionsMax) {
+    this.dialect = dialect;
+    this.prefixLengthMin = prefixLengthMin;
+    this.expansionsMax = expansionsMax;
+  }
+
+  /** Reads the next option, if it is one of these. */
+  public boolean parse(StepArguments in) {
+    if (in.accept("PARAMS")) {
+      parseParameters(in.counted("PARAMS"));
+    } else if (in.accept("DIALECT")) {
+      long number = CNumbers.parseLong(in.next("DIALECT")).orElse(0);
+      if (number < 1 || number > 4) {
+        throw new CommandError("DIALECT requires a non negative integer >=1 and <= 4");
+      }
+      dialect = (int) number;
+    } else if (in.accept("VERBATIM")) {
+      isVerbatim = true;
+    } else if (in.accept("NOSTOPWORDS")) {
+      keepsStopWords = true;
+    } else if (in.accept("LANGUAGE")) {
+      language = StemLanguage.of(in.next("LANGUAGE"));
+    } else if (in.accept("SLOP")) {
+      slop = slop(in.number("SLOP"));
+    } else if (in.accept("INORDER")) {
+      isInOrder = true;
+    } else if (in.accept("INFIELDS")) {
+      inFields = in.counted("INFIELDS");
+    } else if (in.accept("SCORER")) {
+      scorer = Scorer.of(in.next("SCORER"));
+    } else if (in.accept("BM25STD_TANH_FACTOR")) {
+      tanhFactor = Math.max(1, in.number("BM25STD_TANH_FACTOR"));
+    } else if (in.accept("PAYLOAD")) {
+      payload = in.next("PAYLOAD");
+    } else if (in.accept("EXPANDER")) {
+      if (!in.accept("DEFAULT") && !in.accept("SYNONYM") && !in.accept("SBSTEM")) {
+        throw new CommandError("Only the default expander is supported: stems and synonyms");
+      }
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  static int slop(double number) {
+    return number < 0 ? ANY_SLOP : (int) Math.min(number, ANY_SLOP - 1);
+  }
+
+  private void parseParameters(List<String> words) {
+    if (words.isEmpty() || words.size() % 2 != 0) {
+      throw new CommandError("Parameters must be specified in PARAM VALUE pairs");
+    }
+    for (int i = 0; i < words.size(); i += 2) {
+      if (parameters.put(words.get(i), words.get(i + 1)) != null) {
+        throw new CommandError("Duplicate parameter " + StepArguments.quote(words.get(i)));
+      }
+    }
+  }
+
+  /**
+   * The value of a parameter.
+   *
+   * @throws CommandError if there is none
+   */
+  public String parameter(String name) {
+    if (parameters.get(name) instanceof String value) {
+      return value;
+    }
+    throw new CommandError("No such parameter " + StepArguments.quote(name));
+  }
+
+  public int dialect() {
+    return dialect;
+  }
+
+  public Scorer scorer() {
+    return scorer;
+  }
+
+  /** The language in which the query's words are stemmed. */
+  public StemLanguage language(IndexDefinition definition) {
+    return language == null ? definition.options().language() : language;
+  }
+}

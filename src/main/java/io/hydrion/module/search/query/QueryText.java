@@ -1,0 +1,186 @@
+package io.hydrion.module.search.query;
+
+/** A position in the text of a query, and the ways to read its smallest parts. */
+final class QueryText {
+  /** What {@link #peek} gives at the end; no byte has this value. */
+  static final char END = 0x100;
+
+  /** The punctuation that has a meaning between clauses. Any other separates words. */
+  private static final String OPERATORS = "()[]{}|@:\"'~-*%$=";
+
+  private final String text;
+  private final QueryOptions options;
+  private final QueryWork work;
+  private int at;
+  private String lastWord = "";
+
+  QueryText(String text, QueryOptions options, QueryWork work) {
+    this.text = text;
+    this.options = options;
+    this.work = work;
+  }
+
+  int offset() {
+    return at;
+  }
+
+  void moveTo(int offset) {
+    at = offset;
+  }
+
+  CommandError syntaxError() {
+    return error("Syntax error", at, lastWord);
+  }
+
+  static CommandError error(String problem, int offset, String near) {
+    return new CommandError(
+        "%s at offset %d near %s".formatted(problem, offset, Printable.abbreviate(near, 100)));
+  }
+
+  /** The byte so far ahead. */
+  char peek(int ahead) {
+    return at + ahead < text.length() ? text.charAt(at + ahead) : END;
+  }
+
+  /** Skips blanks, and returns the next byte. */
+  char peek() {
+    while (peek(0) <= ' ') {
+      at++;
+    }
+    return peek(0);
+  }
+
+  /** Skips what separates clauses, and returns the next byte. */
+  char peekOperator() {
+    while (peek() != END && !isWordAt(0) && (OPERATORS.indexOf(peek(0)) < 0 || isStray())) {
+      at++;
+    }
+    return peek(0);
+  }
+
+  /** Whether the next byte is an apostrophe, or an equals sign that is no arrow. */
+  private boolean isStray() {
+    return peek(0) == '='
+        ? peek(1) != '>'
+        : peek(0) == '\''
+            && (options.dialect == 1
+                || (at > 0 && TextTokenizer.isWordByte(text.charAt(at - 1)))
+                || text.indexOf('\'', at + 1) < 0);
+  }
+
+  boolean isWordAt(int ahead) {
+    char c = peek(ahead);
+    return c != END && (TextTokenizer.isWordByte(c) || (c == '\\' && peek(ahead + 1) != END));
+  }
+
+  /** Skips blanks, and then these characters if they follow, in any case. */
+  boolean accept(String symbol) {
+    return peek() != END && acceptHere(symbol);
+  }
+
+  /** The same without skipping blanks. */
+  boolean acceptHere(String symbol) {
+    boolean follows = text.regionMatches(true, at, symbol, 0, symbol.length());
+    at += follows ? symbol.length() : 0;
+    return follows;
+  }
+
+  void expect(String symbol) {
+    if (!accept(symbol)) {
+      throw syntaxError();
+    }
+  }
+
+  /** The length of the number that follows, with its sign and fraction; 0 if none does. */
+  int numberLength() {
+    int sign = peek(0) == '-' ? 1 : 0;
+    int end = digitsEnd(sign);
+    if (end > sign && peek(end) == '.' && digitsEnd(end + 1) > end + 1) {
+      end = digitsEnd(end + 1);
+    }
+    return end == sign || isWordAt(end) ? 0 : end;
+  }
+
+  private int digitsEnd(int ahead) {
+    int end = ahead;
+    while (peek(end) >= '0' && peek(end) <= '9') {
+      end++;
+    }
+    return end;
+  }
+
+  /** Reads a name, without its backslashes. */
+  String name() {
+    int start = at;
+    while (isWordAt(0)) {
+      at += peek(0) == '\\' ? 2 : 1;
+    }
+    if (at == start) {
+      throw syntaxError();
+    }
+    lastWord = TextTokenizer.unescape(text.substring(start, at));
+    return lastWord;
+  }
+
+  /** Reads a word, a number or a parameter. */
+  String word() {
+    int length = numberLength();
+    if (length > 0) {
+      at += length;
+      return text.substring(at - length, at);
+    }
+    return acceptHere("$") ? parameter() : name();
+  }
+
+  /** Reads the name of a parameter, after its dollar sign, and returns its value. */
+  String parameter() {
+    if (options.dialect == 1) {
+      throw syntaxError();
+    }
+    String value = options.parameter(name());
+    work.reserve(value.length()); // each use may copy it
+    return value;
+  }
+
+  /** Reads what stands between the quote that follows and the next such one, with backslashes. */
+  String quoted() {
+    char quote = peek(0);
+    int length = 1;
+    while (peek(length) != quote) {
+      if (peek(length) == END) {
+        throw syntaxError();
+      }
+      length += peek(length) == '\\' ? 2 : 1;
+    }
+    at += length + 1;
+    return text.substring(at - length, at - 1);
+  }
+
+  /** Reads up to one of some characters, or to the end, with backslashes. */
+  String until(String stops) {
+    int start = at;
+    while (peek(0) != END && stops.indexOf(peek(0)) < 0) {
+      at += peek(0) == '\\' && peek(1) != END ? 2 : 1;
+    }
+    return text.substring(start, at);
+  }
+
+  /** Reads an argument within brackets or braces: a parameter, or anything up to a separator. */
+  String argument() {
+    while (peek() == ',') {
+      at++;
+    }
+    String before = accept("(") ? "(" : "";
+    boolean isNegated = peek() == '-' && peek(1) == '$' && acceptHere("-");
+    if (acceptHere("$") || acceptHere("+$")) {
+      String value = parameter();
+      return before + (!isNegated ? value : value.startsWith("-") ? value.substring(1) : "-" + value);
+    }
+    String plain = until(" \t\r\n,;()[]{}|");
+    if (plain.isEmpty()) {
+      throw syntaxError();
+    }
+    lastWord = TextTokenizer.unescape(plain);
+    return before + lastWord;
+  }
+}

@@ -1,0 +1,56 @@
+package io.hydrion.module.search.query;
+
+/**
+ * A whole query.
+ *
+ * @param nearest if not null, only the k nearest of the filter's documents match
+ * @param yields the vector queries whose distances have names
+ */
+public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<VectorQuery> yields) {
+  /** The same among the documents that some more clauses find. */
+  public SearchQuery and(List<Clause> more) {
+    return more.isEmpty()
+        ? this
+        : new SearchQuery(
+            new Clause.And(Stream.concat(Stream.of(filter), more.stream()).toList()), nearest, yields);
+  }
+
+  public List<String> yieldNames() {
+    return yields.stream().map(VectorQuery::name).toList();
+  }
+
+  /** Tells whether the query looks for a word, which is in lower case. */
+  public Predicate<String> words(IndexDefinition definition, QueryOptions options, QueryWork work) {
+    Set<String> terms = new HashSet<>();
+    List<TermPattern> patterns = new ArrayList<>();
+    collect(filter, terms, patterns);
+    StemLanguage language = options.language(definition);
+    return word -> {
+      work.spend(20);
+      byte[] term = Bytes.of(IndexTerms.word(word));
+      return terms.contains(IndexTerms.word(word))
+          || terms.contains(IndexTerms.stem(language.stem(word)))
+          || definition.synonyms().getOrDefault(word, List.of()).stream()
+              .anyMatch(group -> terms.contains(IndexTerms.synonym(group)))
+          || patterns.stream().anyMatch(pattern -> pattern.matches(term, 0, term.length, work));
+    };
+  }
+
+  private static void collect(Clause clause, Set<String> terms, List<TermPattern> patterns) {
+    List<Clause> parts = List.of();
+    if (clause instanceof Clause.Term term) {
+      terms.add(term.term());
+    } else if (clause instanceof Clause.Expansion expansion) {
+      patterns.add(expansion.pattern());
+    } else if (clause instanceof Clause.And and) {
+      parts = and.clauses();
+    } else if (clause instanceof Clause.Or or) {
+      parts = or.clauses();
+    } else if (clause instanceof Clause.Maybe maybe) {
+      parts = List.of(maybe.clause());
+    } else if (clause instanceof Clause.Boost boost) {
+      parts = List.of(boost.clause());
+    }
+    parts.forEach(part -> collect(part, terms, patterns));
+  }
+}

@@ -1,0 +1,221 @@
+package io.hydrion.module.search.query;
+
+/** Runs a query on a snapshot. */
+public final class Searcher {
+  /** About how many vectors are compared between two reports of a vector index. */
+  private static final int VECTORS_PER_CHECK = 256;
+
+  /** What a vector takes while a query has it as a candidate or a result, in bytes. */
+  private static final int CANDIDATE_BYTES = 64;
+
+  /** Leaves documents out, whatever the query says. */
+  public interface Scope {
+    Scope ALL = (documents, document) -> true;
+
+    boolean includes(DocumentTable documents, int document);
+  }
+
+  private final IndexSnapshot snapshot;
+  private final IndexDefinition definition;
+  private final SearchQuery query;
+  private final QueryOptions options;
+  private final QueryWork work;
+  private final ClauseCompiler compiler;
+  private final ClauseCompiler.Source filter;
+
+  /** For the name of a vector query, the bits of each label's distance. */
+  private final Map<String, Long2LongOpenHashMap> distances = new HashMap<>();
+
+  /** Looks up the query's terms, and the vectors within its ranges. */
+  public Searcher(
+      IndexSnapshot snapshot, IndexDefinition definition, SearchQuery query, QueryOptions options, QueryWork work) {
+    this.snapshot = snapshot;
+    this.definition = definition;
+    this.query = query;
+    this.options = options;
+    this.work = work;
+    compiler = new ClauseCompiler(snapshot, definition, options, work, this::within);
+    filter = compiler.compile(query.filter(), false);
+  }
+
+  /** The documents that match, in the order in which they were written. */
+  public Matches matches(Scope scope) {
+    if (query.nearest() == null) {
+      return new Matches(filter, scope);
+    }
+    Clause labels = new Clause.Labels(nearest(query.nearest(), scope));
+    Clause.And both = new Clause.And(List.of(labels, query.filter()));
+    return new Matches(compiler.and(both, List.of(compiler.compile(labels, false), filter)), scope);
+  }
+
+  /** The distance that a vector query with a name has found for a label. */
+  public Datum distance(String name, long label) {
+    return distances.get(name) instanceof Long2LongOpenHashMap found && found.containsKey(label)
+        ? Datum.of(Double.longBitsToDouble(found.get(label)))
+        : Datum.None.MISSING;
+  }
+
+  // ---- vectors
+
+  private LongSet nearest(VectorQuery nearest, Scope scope) {
+    BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search =
+        (among, check) -> vectors(nearest).nearest(nearest.vector, nearest.k, nearest.ef, among, check);
+    // Mostly the nearest of all vectors are in the snapshot and in scope, and need no filter.
+    if (query.filter() == Clause.Constant.ALL && snapshot.count() > 1) {
+      LongSet found = run(nearest, null, search);
+      if (found.longStream().allMatch(label -> locate(label, (segment, document) -> scope.includes(table(segment), document)))) {
+        return found;
+      }
+    }
+    return run(nearest, new Allowed(new Matches(filter, scope)), search);
+  }
+
+  private LongSet within(VectorQuery range) {
+    LabelFilter only =
+        snapshot.count() > 1
+            ? null
+            : new Allowed(new Matches(compiler.compile(Clause.Constant.ALL, false), Scope.ALL));
+    return run(
+        range, only, (among, check) -> vectors(range).within(range.vector, (float) range.radius, range.epsilon, among, check));
+  }
+
+  private VectorIndex vectors(VectorQuery of) {
+    return requireNonNull(snapshot.vectors().get(of.field.number()));
+  }
+
+  private LongSet run(
+      VectorQuery of,
+      @Nullable LabelFilter among,
+      BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search) {
+    long held = work.held();
+    long units = VECTORS_PER_CHECK * (4L + of.vector.length / 256);
+    long keptMax = CANDIDATE_BYTES * (of.k == 0 ? Integer.MAX_VALUE : 32L * Math.max(of.k, of.ef));
+    List<VectorIndex.Match> matches =
+        search.apply(
+            among,
+            () -> {
+              work.spend(units);
+              work.reserve(work.held() - held < keptMax ? VECTORS_PER_CHECK * CANDIDATE_BYTES : 0);
+            });
+    work.release(work.held() - held);
+    work.reserve((long) CANDIDATE_BYTES * matches.size());
+    Long2LongOpenHashMap found = new Long2LongOpenHashMap(matches.size());
+    matches.forEach(match -> found.put(match.label(), Double.doubleToLongBits(match.distance())));
+    distances.put(of.name, found);
+    return found.keySet();
+  }
+
+  private DocumentTable table(int segment) {
+    return snapshot.segments().get(segment).segment().documents();
+  }
+
+  private interface Located {
+    boolean test(int segment, int document);
+  }
+
+  /** Whether the snapshot has a label, and its document passes a test. */
+  private boolean locate(long label, Located located) {
+    for (int segment = 0; segment < snapshot.segments().size(); segment++) {
+      int document = snapshot.segments().get(segment).find(label);
+      if (document >= 0) {
+        return located.test(segment, document);
+      }
+    }
+    return false;
+  }
+
+  /** The documents among which vectors are searched. */
+  private final class Allowed implements LabelFilter {
+    private final List<BitSet> bySegment = new ArrayList<>();
+    private long count;
+
+    Allowed(Matches matches) {
+      for (SegmentView view : snapshot.segments()) {
+        work.reserve(view.size() / Byte.SIZE);
+        bySegment.add(new BitSet(view.size()));
+      }
+      for (; matches.next(); count++) {
+        bySegment.get(matches.segment).set(matches.document());
+      }
+    }
+
+    @Override
+    public boolean contains(long label) {
+      return locate(label, (segment, document) -> bySegment.get(segment).get(document));
+    }
+
+    @Override
+    public long count() {
+      return count;
+    }
+
+    @Override
+    public void forEach(LongConsumer action) {
+      for (int segment = 0; segment < bySegment.size(); segment++) {
+        DocumentTable table = table(segment);
+        bySegment.get(segment).stream().forEach(document -> action.accept(table.label(document)));
+      }
+    }
+  }
+
+  /** A cursor over the live documents that match. */
+  public final class Matches {
+    private final ClauseCompiler.Source source;
+    private final Scope scope;
+    private int segment = -1;
+    private @Nullable SegmentView view;
+    private @Nullable ClauseMatcher matcher;
+    private long matcherBytes;
+
+    private Matches(ClauseCompiler.Source source, Scope scope) {
+      this.source = source;
+      this.scope = scope;
+    }
+
+    /** Moves to the next match; false if there is none. */
+    public boolean next() {
+      while (true) {
+        while (matcher != null && matcher.seek(matcher.document + 1) != ClauseMatcher.END) {
+          work.spend(1);
+          if (requireNonNull(view).isLive(matcher.document) && scope.includes(segment().documents(), matcher.document)) {
+            return true;
+          }
+        }
+        matcher = null;
+        work.release(matcherBytes);
+        matcherBytes = 0;
+        if (segment + 1 == snapshot.segments().size()) {
+          return false;
+        }
+        long held = work.held();
+        view = snapshot.segments().get(++segment);
+        matcher = source.open(segment);
+        matcherBytes = work.held() - held;
+      }
+    }
+
+    public IndexSegment segment() {
+      return requireNonNull(view).segment();
+    }
+
+    /** The number of the match in its segment. */
+    public int document() {
+      return requireNonNull(matcher).document;
+    }
+
+    public double score() {
+      ClauseMatcher at = requireNonNull(matcher);
+      double own = segment().number(DocumentAnalysis.SCORE_COLUMN, at.document);
+      own = Double.isNaN(own) ? definition.options().score() : own;
+      work.spend(1);
+      return switch (options.scorer) {
+        case DOCSCORE -> own;
+        case HAMMING -> Scorer.hamming(segment().sortKey(DocumentAnalysis.PAYLOAD_COLUMN, at.document), options.payload);
+        case DISMAX -> at.score();
+        case BM25STD, BM25STD_NORM -> own * at.score();
+        case BM25STD_TANH -> Math.tanh(own * at.score() / options.tanhFactor);
+        case BM25, TFIDF, TFIDF_DOCNORM -> own * at.score() / at.spread();
+      };
+    }
+  }
+}

@@ -1,0 +1,163 @@
+package io.hydrion.module.search.query;
+
+/** A pattern for words, or for the tags of a field. Used by one thread at a time. */
+public final class TermPattern {
+  /** How the text of a pattern is meant. */
+  enum Kind {
+    PREFIX,
+    SUFFIX,
+    INFIX,
+    /** An asterisk stands for any characters, a question mark for one; a backslash escapes. */
+    WILDCARD,
+    /** Up to some insertions, deletions and substitutions of characters: Levenshtein's distance. */
+    FUZZY
+  }
+
+  /** The longest text of a pattern, in bytes. */
+  static final int LENGTH_MAX = 4096;
+
+  private static final int ANY_RUN = -1;
+  private static final int ANY_ONE = -2;
+
+  private final Kind kind;
+  private final String space;
+  private final String text;
+  private final int distanceMax;
+  private final byte[] start;
+  private final int[] pattern;
+  private final IntArrayList characters = new IntArrayList();
+
+  /**
+   * Makes a pattern.
+   *
+   * @param space what its terms begin with; see {@link IndexTerms}
+   */
+  TermPattern(Kind kind, String space, String text, int distanceMax) {
+    this.kind = kind;
+    this.space = space;
+    this.text = text;
+    this.distanceMax = distanceMax;
+    IntArrayList parts = new IntArrayList();
+    decode(Bytes.of(text), 0, text.length());
+    for (int i = 0; i < characters.size(); i++) {
+      int c = characters.getInt(i);
+      if (kind != Kind.WILDCARD) {
+        parts.add(c);
+      } else if (c == '\\' && i + 1 < characters.size()) {
+        parts.add(characters.getInt(++i));
+      } else {
+        parts.add(c == '*' ? ANY_RUN : c == '?' ? ANY_ONE : c);
+      }
+    }
+    if (kind == Kind.SUFFIX || kind == Kind.INFIX) {
+      parts.add(0, ANY_RUN);
+    }
+    if (kind == Kind.INFIX) {
+      parts.add(ANY_RUN);
+    }
+    pattern = parts.toIntArray();
+    int fixed = kind == Kind.PREFIX ? text.length() : 0;
+    while (kind == Kind.WILDCARD && fixed < text.length() && "*?\\".indexOf(text.charAt(fixed)) < 0) {
+      fixed++;
+    }
+    start = Bytes.of(space + text.substring(0, fixed));
+  }
+
+  /** What all its terms begin with; it must not be changed. */
+  byte[] start() {
+    return start;
+  }
+
+  boolean isText() {
+    return IndexTerms.isText(space);
+  }
+
+  boolean matches(byte[] term, int offset, int length, QueryWork work) {
+    work.spend(2 + length / 4);
+    if (length < start.length || !Bytes.equal(term, offset, start, 0, start.length)) {
+      return false;
+    } else if (kind == Kind.PREFIX) {
+      return true;
+    } else if (kind == Kind.FUZZY && length - space.length() > 4L * (pattern.length + distanceMax)) {
+      return false;
+    }
+    decode(term, offset + space.length(), offset + length);
+    return kind == Kind.FUZZY ? isNear(work) : fitsWildcards(work);
+  }
+
+  /** Makes a number of each character, from the bytes that it has in UTF-8. */
+  private void decode(byte[] bytes, int from, int to) {
+    characters.clear();
+    for (int at = from; at < to; ) {
+      int character = bytes[at++] & 0xff;
+      while (character >= 0x80 && at < to && (bytes[at] & 0xc0) == 0x80 && character < 1 << 24) {
+        character = character << 6 | (bytes[at++] & 0x3f);
+      }
+      characters.add(character);
+    }
+  }
+
+  /** After a mismatch, the last asterisk takes one more character. */
+  private boolean fitsWildcards(QueryWork work) {
+    int[] word = characters.elements();
+    int next = 0;
+    int afterRun = -1;
+    int runEnd = 0;
+    for (int at = 0; at < characters.size(); ) {
+      if (next < pattern.length && pattern[next] == ANY_RUN) {
+        afterRun = ++next;
+        runEnd = at;
+      } else if (next < pattern.length && (pattern[next] == ANY_ONE || pattern[next] == word[at])) {
+        next++;
+        at++;
+      } else if (afterRun < 0) {
+        return false;
+      } else {
+        work.spend((next - afterRun) / 4);
+        next = afterRun;
+        at = ++runEnd;
+      }
+    }
+    while (next < pattern.length && pattern[next] == ANY_RUN) {
+      next++;
+    }
+    work.spend(next / 8);
+    return next == pattern.length;
+  }
+
+  private boolean isNear(QueryWork work) {
+    if (Math.abs(characters.size() - pattern.length) > distanceMax) {
+      return false;
+    }
+    int[] row = new int[pattern.length + 1];
+    Arrays.setAll(row, i -> i);
+    for (int at = 0; at < characters.size(); at++) {
+      work.spend(1 + row.length / 4);
+      int diagonal = row[0]++;
+      int least = row[0];
+      for (int i = 1; i < row.length; i++) {
+        int substituted = diagonal + (pattern[i - 1] == characters.getInt(at) ? 0 : 1);
+        diagonal = row[i];
+        row[i] = Math.min(substituted, 1 + Math.min(row[i], row[i - 1]));
+        least = Math.min(least, row[i]);
+      }
+      if (least > distanceMax) {
+        return false;
+      }
+    }
+    return row[pattern.length] <= distanceMax;
+  }
+
+  /** As FT.EXPLAIN shows it. */
+  String describe(IndexDefinition definition) {
+    String shown =
+        switch (kind) {
+          case PREFIX -> "PREFIX{%s*}";
+          case SUFFIX -> "SUFFIX{*%s}";
+          case INFIX -> "INFIX{*%s*}";
+          case WILDCARD -> "WILDCARD{%s}";
+          case FUZZY -> "FUZZY{%s}";
+        };
+    return IndexTerms.describe(space + shown.formatted(text), definition);
+  }
+}

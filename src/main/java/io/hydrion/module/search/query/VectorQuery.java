@@ -1,0 +1,74 @@
+package io.hydrion.module.search.query;
+
+/** A search near a vector: for the k nearest, or for all within a radius. */
+public final class VectorQuery {
+  final IndexField field;
+  final byte[] vector;
+  int k;
+  double radius;
+  int ef;
+  double epsilon;
+
+  /** What replies call the distance; empty: they do not show it. */
+  String name = "";
+
+  /**
+   * A query with the field's defaults.
+   *
+   * @throws CommandError unless the blob is a vector of the field
+   */
+  public VectorQuery(IndexField field, String blob) {
+    IndexField.VectorOptions options = requireNonNull(field.vector());
+    this.field = field;
+    ef = options.efRuntime();
+    epsilon = options.epsilon();
+    if (blob.length() != options.space().blobBytes()) {
+      throw new CommandError(
+          ("Error parsing vector similarity query: query vector blob size (%d) does not match"
+                  + " index's expected size (%d).")
+              .formatted(blob.length(), options.space().blobBytes()));
+    }
+    try {
+      vector = options.space().fromBlob(ByteBuffer.wrap(Bytes.of(blob)));
+    } catch (IllegalArgumentException e) {
+      throw new CommandError("Error parsing vector similarity query: " + e.getMessage());
+    }
+  }
+
+  /**
+   * Sets an option, named in any case.
+   *
+   * @throws CommandError when there is no such option, or the value is invalid
+   */
+  public void set(String option, String value) {
+    switch (option.toUpperCase(Locale.ROOT)) {
+      case "K" -> k = (int) number(option, value);
+      case "RADIUS" -> radius = number(option, value);
+      case "EF_RUNTIME" -> ef = (int) number(option, value);
+      case "EPSILON" -> epsilon = number(option, value);
+      case "AS", "YIELD_DISTANCE_AS" -> name = value;
+      // These tell Redis how to be fast. Here each shard gives its k best, and chooses its method.
+      case "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO" -> {}
+      default ->
+          throw new CommandError(
+              "Error parsing vector similarity parameters: Invalid option " + StepArguments.quote(option));
+    }
+  }
+
+  private static double number(String option, String value) {
+    double number = Datum.of(value).toNumber();
+    if (!(number >= 0)) {
+      throw new CommandError(
+          "Error parsing vector similarity parameters: Invalid value was given for " + option);
+    }
+    return number;
+  }
+
+  public int k() {
+    return k;
+  }
+
+  public String name() {
+    return name;
+  }
+}

@@ -1,0 +1,253 @@
+package io.hydrion.module.search.schema;
+
+import io.hydrion.module.search.schema.IndexField.Flag;
+import io.hydrion.module.search.schema.IndexField.Type;
+import io.hydrion.module.search.schema.IndexField.VectorOptions;
+
+/** Reads the commands that define an index. */
+final class DefinitionParser {
+  private static final int FIELDS_MAX = 1024;
+
+  private final List<IndexField> fields = new ArrayList<>();
+  private final Map<String, List<String>> synonyms = new LinkedHashMap<>();
+  private final boolean isJson;
+
+  private DefinitionParser(boolean isJson) {
+    this.isJson = isJson;
+  }
+
+  static IndexDefinition parse(List<List<String>> commands) {
+    StepArguments create = new StepArguments(commands.getFirst(), 2);
+    IndexOptions options = options(create);
+    DefinitionParser parser = new DefinitionParser(options.isJson());
+    parser.addFields(create);
+    for (List<String> command : commands) {
+      StepArguments in = new StepArguments(command, 2);
+      if (command.getFirst().equalsIgnoreCase("FT.ALTER")) {
+        parser.alter(in);
+      } else if (command.getFirst().equalsIgnoreCase("FT.SYNUPDATE")) {
+        parser.addSynonyms(in);
+      }
+    }
+    return new IndexDefinition(
+        options, List.copyOf(parser.fields), Collections.unmodifiableMap(parser.synonyms));
+  }
+
+  private static IndexOptions options(StepArguments in) {
+    boolean isJson = false;
+    List<String> prefixes = List.of();
+    Map<String, String> texts = new HashMap<>();
+    double score = 1;
+    Set<String> stopWords = IndexOptions.STOP_WORDS;
+    Set<IndexOptions.Flag> flags = EnumSet.noneOf(IndexOptions.Flag.class);
+    while (!in.accept("SCHEMA")) {
+      if (!in.hasNext()) {
+        throw new CommandError("No schema found");
+      }
+      String word = in.next("FT.CREATE");
+      String option = word.toUpperCase(Locale.ROOT);
+      switch (option) {
+        case "ON" -> {
+          isJson = in.accept("JSON");
+          if (!isJson && !in.accept("HASH")) {
+            throw new CommandError("Invalid rule type");
+          }
+        }
+        case "PREFIX" -> prefixes = List.copyOf(in.counted(option));
+        case "FILTER", "LANGUAGE", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD" ->
+            texts.put(option, in.next(option));
+        case "SCORE" -> score = in.number(option);
+        case "STOPWORDS" ->
+            stopWords =
+                in.counted(option).stream().map(TextTokenizer::fold).collect(Collectors.toSet());
+        case "NOFREQS", "NOFIELDS", "NOOFFSETS", "NOHL", "MAXTEXTFIELDS", "SKIPINITIALSCAN" ->
+            flags.add(IndexOptions.Flag.valueOf(option));
+        case "TEMPORARY" ->
+            throw new CommandError(
+                "TEMPORARY is not supported: let the keys expire, and drop the index");
+        default -> throw new CommandError("Unknown argument " + StepArguments.quote(word));
+      }
+    }
+    if (score < 0 || score > 1) {
+      throw new CommandError("Invalid score");
+    }
+    String filter = texts.getOrDefault("FILTER", "");
+    return new IndexOptions(
+        isJson,
+        prefixes.isEmpty() ? List.of("") : prefixes,
+        filter,
+        filter.isEmpty() ? null : Formula.parse(filter),
+        StemLanguage.of(texts.getOrDefault("LANGUAGE", "english")),
+        texts.getOrDefault("LANGUAGE_FIELD", ""),
+        score,
+        texts.getOrDefault("SCORE_FIELD", ""),
+        texts.getOrDefault("PAYLOAD_FIELD", ""),
+        stopWords,
+        flags);
+  }
+
+  private void alter(StepArguments in) {
+    boolean unused = in.accept("SKIPINITIALSCAN");
+    if (!in.accept("SCHEMA")) {
+      throw new CommandError("ALTER must be followed by SCHEMA");
+    } else if (!in.accept("ADD")) {
+      throw new CommandError("Unknown action passed to ALTER SCHEMA");
+    }
+    addFields(in);
+  }
+
+  private void addSynonyms(StepArguments in) {
+    String group = in.next("FT.SYNUPDATE");
+    boolean unused = in.accept("SKIPINITIALSCAN");
+    while (in.hasNext()) {
+      List<String> groups =
+          synonyms.computeIfAbsent(TextTokenizer.fold(in.next("term")), word -> new ArrayList<>());
+      if (!groups.contains(group)) {
+        groups.add(group);
+      }
+    }
+  }
+
+  private void addFields(StepArguments in) {
+    if (!in.hasNext()) {
+      throw new CommandError("Fields arguments are missing");
+    }
+    while (in.hasNext()) {
+      if (fields.size() == FIELDS_MAX) {
+        throw new CommandError("Schema is limited to " + FIELDS_MAX + " fields");
+      }
+      fields.add(field(in));
+    }
+  }
+
+  private IndexField field(StepArguments in) {
+    String path = in.next("SCHEMA");
+    String name = in.accept("AS") ? in.next("AS") : path;
+    Type type = type(in, name);
+    VectorOptions vector = type == Type.VECTOR ? vector(in) : null;
+    Set<Flag> flags = EnumSet.noneOf(Flag.class);
+    double weight = 1;
+    char separator = isJson ? 0 : ',';
+    while (true) {
+      if (type == Type.TEXT && in.accept("WEIGHT")) {
+        weight = in.number("weight");
+      } else if (type == Type.TEXT && in.accept("PHONETIC")) {
+        throw new CommandError("PHONETIC matching is not supported");
+      } else if (type == Type.TAG && in.accept("SEPARATOR")) {
+        separator = separator(in.next("SEPARATOR"));
+      } else if (flag(in, type) instanceof Flag flag) {
+        flags.add(flag);
+      } else {
+        break;
+      }
+    }
+    if (flags.contains(Flag.NOINDEX) && flags.contains(Flag.INDEXMISSING)) {
+      throw new CommandError(
+          "Field `%s` cannot be defined with both `NOINDEX` and `INDEXMISSING`".formatted(name));
+    } else if (flags.contains(Flag.SORTABLE)
+        && (isJson || type == Type.NUMERIC || flags.contains(Flag.CASESENSITIVE))) {
+      flags.add(Flag.UNF);
+    }
+    return new IndexField(fields.size(), path, name, type, flags, weight, separator, vector);
+  }
+
+  private static char separator(String word) {
+    if (word.length() != 1) {
+      throw new CommandError(
+          "Tag separator must be a single character. Got " + StepArguments.quote(word));
+    }
+    return word.charAt(0);
+  }
+
+  private static Type type(StepArguments in, String name) {
+    if (!in.hasNext()) {
+      throw new CommandError("Field " + StepArguments.quote(name) + " does not have a type");
+    } else if (in.accept("GEOSHAPE")) {
+      throw new CommandError("GEOSHAPE fields are not supported");
+    } else if (oneOf(in, List.of(Type.values())) instanceof Type type) {
+      return type;
+    }
+    throw new CommandError("Invalid field type for field " + StepArguments.quote(name));
+  }
+
+  /** Reads a flag that the type has. Any other word is the next field. */
+  private static @Nullable Flag flag(StepArguments in, Type type) {
+    Set<Flag> flags = EnumSet.of(Flag.SORTABLE, Flag.UNF, Flag.NOINDEX, Flag.INDEXMISSING);
+    switch (type) {
+      case TEXT -> flags.addAll(List.of(Flag.NOSTEM, Flag.WITHSUFFIXTRIE, Flag.INDEXEMPTY));
+      case TAG -> flags.addAll(List.of(Flag.CASESENSITIVE, Flag.WITHSUFFIXTRIE, Flag.INDEXEMPTY));
+      case VECTOR -> flags.retainAll(List.of(Flag.INDEXMISSING));
+      case NUMERIC, GEO -> {}
+    }
+    return oneOf(in, flags);
+  }
+
+  private static <E extends Enum<E>> @Nullable E oneOf(StepArguments in, Collection<E> choices) {
+    for (E choice : choices) {
+      if (in.accept(choice.name())) {
+        return choice;
+      }
+    }
+    return null;
+  }
+
+  private static VectorOptions vector(StepArguments outer) {
+    boolean hasGraph = outer.accept("HNSW");
+    if (!hasGraph && !outer.accept("FLAT")) {
+      throw new CommandError(
+          "Bad arguments for vector similarity algorithm: only FLAT and HNSW are supported");
+    }
+    String what = "vector similarity " + (hasGraph ? "HNSW" : "FLAT") + " index";
+    StepArguments in = new StepArguments(outer.counted("vector similarity number of parameters"), 0);
+    Map<String, Integer> numbers = new HashMap<>();
+    VectorType type = null;
+    VectorMetric metric = null;
+    double epsilon = 0.01;
+    while (in.hasNext()) {
+      String option = in.next(what).toUpperCase(Locale.ROOT);
+      String keyword = what + " " + StepArguments.quote(option);
+      switch (option) {
+        case "TYPE" -> type = choice(in, keyword, EnumSet.complementOf(EnumSet.of(VectorType.BIT)));
+        case "DISTANCE_METRIC" ->
+            metric =
+                choice(in, keyword, List.of(VectorMetric.L2, VectorMetric.IP, VectorMetric.COSINE));
+        case "DIM" -> numbers.put(option, positive(in, keyword, VectorSpace.DIMENSIONS_MAX));
+        case "M", "EF_CONSTRUCTION", "EF_RUNTIME" ->
+            numbers.put(option, positive(in, keyword, Integer.MAX_VALUE));
+        case "EPSILON" -> epsilon = Math.max(0, in.number(keyword));
+        case "INITIAL_CAP", "BLOCK_SIZE" -> in.count(keyword); // memory is taken as it is needed
+        default -> throw StepArguments.bad(keyword, "Unknown argument");
+      }
+    }
+    if (type == null || metric == null || !numbers.containsKey("DIM")) {
+      throw new CommandError(
+          "Missing mandatory parameter: cannot create %s index without specifying %s argument"
+              .formatted(
+                  hasGraph ? "HNSW" : "FLAT",
+                  type == null ? "TYPE" : metric == null ? "DISTANCE_METRIC" : "DIM"));
+    }
+    return new VectorOptions(
+        new VectorSpace(type, numbers.get("DIM"), metric),
+        hasGraph,
+        numbers.getOrDefault("M", 16),
+        numbers.getOrDefault("EF_CONSTRUCTION", 200),
+        numbers.getOrDefault("EF_RUNTIME", 10),
+        epsilon);
+  }
+
+  private static <E extends Enum<E>> E choice(StepArguments in, String keyword, Collection<E> of) {
+    E choice = oneOf(in, of);
+    if (choice == null) {
+      throw StepArguments.bad(keyword, "Unknown argument");
+    }
+    return choice;
+  }
+
+  private static int positive(StepArguments in, String keyword, int max) {
+    long number = in.count(keyword);
+    if (number < 1 || number > max) {
+      throw StepArguments.bad(keyword, StepArguments.OUT_OF_BOUNDS);
+    }
+    return (int) number;
+  }
+}

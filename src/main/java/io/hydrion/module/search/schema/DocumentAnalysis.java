@@ -1,0 +1,393 @@
+package io.hydrion.module.search.schema;
+
+import io.hydrion.module.search.schema.IndexField.Flag;
+import io.hydrion.module.search.schema.IndexField.Type;
+
+/**
+ * What an index keeps of one document. {@link #read} copies the values and takes their fingerprint.
+ * Only if that is new, {@link #analyze} makes terms, numbers and vectors of them. From then on it
+ * does not change.
+ */
+public final class DocumentAnalysis {
+  /** The column of numbers with the time at which a document has to be read again. */
+  public static final int EXPIRY_COLUMN = 0;
+
+  /** The column with the documents' own scores, and that with their payloads. */
+  public static final int SCORE_COLUMN = 1;
+
+  public static final int PAYLOAD_COLUMN = 1;
+  static final int FIRST_FIELD_COLUMN = 2;
+
+  /** The most that the key and the indexed values of a document may have together, in bytes. */
+  public static final int BYTES_MAX = 8 << 20;
+
+  /** The field of a term that has no position. */
+  public static final int NO_FIELD = -1;
+
+  /** The distance between the strings of a JSON array, in words. */
+  private static final int VALUE_GAP = 100;
+
+  /** Shorter words get no stem. */
+  private static final int STEMMED_MIN = 4;
+
+  /** What an occurrence of a term takes here besides its text, in bytes. */
+  private static final int TERM_BYTES = 64;
+
+  private final IndexDefinition definition;
+  private final byte[] key;
+  private final long label;
+  private long fingerprint;
+  private long readBytes;
+  private long bytes;
+  private StemLanguage language;
+
+  /** By field, until they have been analyzed. */
+  private List<List<Datum>> values = new ArrayList<>();
+
+  private final List<String> terms = new ArrayList<>();
+
+  /** The field and the position of each of the terms. */
+  private final IntArrayList places = new IntArrayList();
+
+  private final double[] @Nullable [] numbers;
+  private final byte[] @Nullable [] sortKeys;
+  private List<List<byte[]>> vectors = new ArrayList<>();
+  private int position;
+  private float length;
+
+  private DocumentAnalysis(IndexDefinition definition, byte[] key) {
+    this.definition = definition;
+    this.key = key;
+    label = labelOf(key);
+    language = definition.options().language();
+    numbers = new double[FIRST_FIELD_COLUMN + definition.fields().size()][];
+    sortKeys = new byte[numbers.length][];
+  }
+
+  /** The number that stands for a key in this process: a hash with a secret seed. */
+  public static long labelOf(byte[] key) {
+    return SeededHash.of(key);
+  }
+
+  /**
+   * Reads a document.
+   *
+   * @param version goes into the fingerprint, which thus differs once the definition has changed
+   * @return null if it does not pass the index's FILTER
+   * @throws CommandError when it is too large
+   */
+  public static @Nullable DocumentAnalysis read(
+      IndexDefinition definition, int version, byte[] key, DocumentContent content) {
+    DocumentAnalysis document = new DocumentAnalysis(definition, key);
+    document.take(key.length);
+    document.mix(version);
+    if (definition.options().filter() instanceof Formula filter && !document.passes(filter, content)) {
+      return null;
+    }
+    for (IndexField field : definition.fields()) {
+      document.read(field, content);
+    }
+    document.readOptions(content);
+    return document;
+  }
+
+  private void take(long more) {
+    readBytes += more;
+    if (readBytes > BYTES_MAX) {
+      throw new CommandError("The indexed values of a document may have at most 8 MB");
+    }
+  }
+
+  private boolean passes(Formula filter, DocumentContent content) {
+    Datum[] operands =
+        filter.properties().stream()
+            .map(
+                name ->
+                    name.equals("__key")
+                        ? new Datum.Text(key)
+                        : content.load(definition.pathOf(name), false, this::take))
+            .toArray(Datum[]::new);
+    return filter.test(
+        operands,
+        new AggregateBudget() {
+          @Override
+          public void reserve(long more) {
+            take(more);
+          }
+
+          @Override
+          public void release(long fewer) {
+            readBytes -= fewer;
+          }
+
+          @Override
+          public void check() {} // a formula has no loops
+        });
+  }
+
+  private void read(IndexField field, DocumentContent content) {
+    List<Datum> found = content.values(field.path(), this::take);
+    values.add(found);
+    mix(new Datum.Items(found));
+    if (field.has(Flag.SORTABLE) && field.type() != Type.NUMERIC && !found.isEmpty()) {
+      Datum shown =
+          found.getFirst() instanceof Datum.Text text
+              ? text
+              : content.load(field.path(), false, this::take);
+      sortKeys[field.column()] = shown instanceof Datum.None ? null : shown.toBytes();
+    }
+  }
+
+  private void readOptions(DocumentContent content) {
+    IndexOptions options = definition.options();
+    if (option(options.languageField(), content) instanceof Datum.Text name
+        && StemLanguage.find(name.toString()) instanceof StemLanguage own) {
+      language = own;
+    }
+    double score = option(options.scoreField(), content).toNumber();
+    if (Double.isFinite(score)) {
+      numbers[SCORE_COLUMN] = new double[] {score};
+    }
+    if (option(options.payloadField(), content) instanceof Datum.Text payload) {
+      sortKeys[PAYLOAD_COLUMN] = payload.bytes();
+    }
+    if (content.expiresAt() != DocumentContent.NEVER) {
+      numbers[EXPIRY_COLUMN] = new double[] {(double) content.expiresAt()};
+      mix(content.expiresAt());
+    }
+  }
+
+  private Datum option(String path, DocumentContent content) {
+    if (path.isEmpty()) {
+      return Datum.None.MISSING;
+    }
+    Datum value = content.load(path, false, this::take);
+    mix(value);
+    return value;
+  }
+
+  private void mix(Datum value) {
+    switch (value) {
+      case Datum.Text text -> mix(SeededHash.of(text.bytes()));
+      case Datum.Real real -> mix(Double.doubleToLongBits(real.value()));
+      case Datum.Items list -> {
+        mix(list.items().size());
+        list.items().forEach(this::mix);
+      }
+      case Datum.None none -> mix(none == Datum.None.NULL ? -1 : -2);
+      case Datum.Matches matches -> mix(matches.first());
+    }
+  }
+
+  private void mix(long value) {
+    fingerprint = SeededHash.of(SeededHash.of(fingerprint) + value);
+  }
+
+  // ---- analysis
+
+  /**
+   * Makes terms, numbers and vectors of the values.
+   *
+   * @throws CommandError when a value does not fit its field; the document is then not indexed
+   * @throws NoMemoryException when the heap has no room for a large document's terms
+   */
+  public void analyze() {
+    long needed = readBytes * TERM_BYTES / 2;
+    if (needed > Heap.UNCHECKED_MAX && !Heap.fits(needed)) {
+      throw NoMemoryException.forWork(needed);
+    }
+    for (IndexField field : definition.fields()) {
+      List<Datum> all = new ArrayList<>();
+      for (Datum value : values.get(field.number())) {
+        flatten(value, field.type() == Type.VECTOR, all);
+      }
+      vectors.add(field.vector() == null ? List.of() : all.stream().map(v -> vector(field, v)).toList());
+      switch (field.type()) {
+        case TEXT -> all.forEach(value -> addWords(field, text(field, value)));
+        case TAG -> all.forEach(value -> addTags(field, text(field, value)));
+        case NUMERIC, GEO -> addNumbers(field, all);
+        case VECTOR -> {}
+      }
+      if (all.isEmpty() && field.has(Flag.INDEXMISSING)) {
+        addTerm(IndexTerms.missing(field), NO_FIELD);
+      }
+      bytes += sortKeys[field.column()] instanceof byte[] sortKey ? TERM_BYTES + sortKey.length : 0;
+    }
+    bytes += sortKeys[PAYLOAD_COLUMN] instanceof byte[] payload ? payload.length : 0;
+    bytes += 4L * TERM_BYTES + key.length + (long) Long.BYTES * numbers.length;
+    values = List.of();
+  }
+
+  /** Adds the items of an array, or else the value; nulls are left out. A vector is one value. */
+  private static void flatten(Datum value, boolean isVector, List<Datum> to) {
+    if (value instanceof Datum.Items list
+        && (!isVector || list.items().isEmpty() || list.items().getFirst() instanceof Datum.Items)) {
+      list.items().stream().filter(item -> item != Datum.None.NULL).forEach(to::add);
+    } else if (value != Datum.None.NULL) {
+      to.add(value);
+    }
+  }
+
+  private static CommandError invalid(IndexField field, String reason) {
+    return new CommandError(
+        "Invalid value for the %s field `%s`: %s".formatted(field.type(), field.name(), reason));
+  }
+
+  private static String text(IndexField field, Datum value) {
+    if (value instanceof Datum.Text text) {
+      return Bytes.string(text.bytes());
+    }
+    throw invalid(field, "it is not a string");
+  }
+
+  private void addTerm(String term, int field) {
+    terms.add(term);
+    places.add(field);
+    places.add(position);
+    bytes += TERM_BYTES + term.length();
+  }
+
+  private void addWords(IndexField field, String text) {
+    if (field.has(Flag.NOINDEX)) {
+      return;
+    } else if (!terms.isEmpty() && places.getInt(places.size() - 2) == field.number()) {
+      position += VALUE_GAP;
+    }
+    if (text.isEmpty() && field.has(Flag.INDEXEMPTY)) {
+      addTerm(IndexTerms.word(""), field.number());
+    }
+    for (TextTokenizer words = new TextTokenizer(text); words.next(); ) {
+      String word = words.word();
+      if (definition.options().stopWords().contains(word)) {
+        continue;
+      }
+      position++;
+      length += (float) field.weight();
+      addTerm(IndexTerms.word(word), field.number());
+      String stem = field.has(Flag.NOSTEM) || word.length() < STEMMED_MIN ? word : language.stem(word);
+      if (!stem.equals(word)) {
+        addTerm(IndexTerms.stem(stem), field.number());
+      }
+      for (String group : definition.synonyms().getOrDefault(word, List.of())) {
+        take(1 + group.length());
+        addTerm(IndexTerms.synonym(group), field.number());
+      }
+    }
+  }
+
+  private void addTags(IndexField field, String text) {
+    String prefix = IndexTerms.tags(field);
+    for (int from = 0, to; from <= text.length() && !field.has(Flag.NOINDEX); from = to + 1) {
+      to = field.separator() == 0 ? -1 : text.indexOf(field.separator(), from);
+      to = to < 0 ? text.length() : to;
+      String tag = text.substring(from, to).trim();
+      if (!tag.isEmpty() || field.has(Flag.INDEXEMPTY)) {
+        addTerm(prefix.concat(field.normalize(tag)), NO_FIELD);
+      }
+    }
+  }
+
+  private void addNumbers(IndexField field, List<Datum> all) {
+    double[] column = new double[all.size()];
+    for (int i = 0; i < column.length; i++) {
+      Datum value = all.get(i);
+      if (field.type() == Type.GEO) {
+        column[i] = (double) place(field, text(field, value));
+      } else if (!value.isNumeric() || (definition.options().isJson() && value instanceof Datum.Text)) {
+        throw invalid(field, "it is not a number");
+      } else {
+        column[i] = value.toNumber() + 0.0; // -0 is 0
+      }
+    }
+    numbers[field.column()] = column;
+    bytes += 16 + (long) Double.BYTES * column.length;
+  }
+
+  /** The geohash of a longitude and a latitude, with a comma or a blank between them. */
+  private static long place(IndexField field, String text) {
+    int between = text.indexOf(',') >= 0 ? text.indexOf(',') : text.trim().indexOf(' ');
+    double longitude = Datum.of(text.substring(0, Math.max(0, between)).trim()).toNumber();
+    double latitude = Datum.of(text.substring(between + 1).trim()).toNumber();
+    if (Double.isNaN(longitude + latitude) || !GeoHash.isValidPosition(longitude, latitude)) {
+      throw invalid(field, "it is not a longitude and a latitude");
+    }
+    return GeoHash.encode(longitude, latitude);
+  }
+
+  private byte[] vector(IndexField field, Datum value) {
+    VectorSpace space = requireNonNull(field.vector()).space();
+    try {
+      if (value instanceof Datum.Items list) {
+        return space.fromNumbers(
+            list.items().stream()
+                .mapToDouble(item -> item instanceof Datum.Real real ? real.value() : Double.NaN)
+                .toArray());
+      } else if (value instanceof Datum.Text blob && !definition.options().isJson()) {
+        return space.fromBlob(ByteBuffer.wrap(blob.bytes()));
+      }
+    } catch (IllegalArgumentException e) {
+      throw invalid(field, String.valueOf(e.getMessage()));
+    }
+    throw invalid(field, "it is not an array of numbers");
+  }
+
+  // ---- results
+
+  public byte[] key() {
+    return key;
+  }
+
+  public long label() {
+    return label;
+  }
+
+  /** A hash of all that the index keeps of the document, with a secret seed. */
+  public long fingerprint() {
+    return fingerprint;
+  }
+
+  /** About the heap that this takes without its vectors, in bytes. */
+  public int bytes() {
+    return (int) bytes;
+  }
+
+  /** The number of its words, each counted with the weight of its field. */
+  public float length() {
+    return length;
+  }
+
+  /** The occurrences of its terms, by rising position. */
+  public List<String> terms() {
+    return terms;
+  }
+
+  /** The number of the field that an occurrence is in, or {@link #NO_FIELD}. */
+  public int fieldOf(int occurrence) {
+    return places.getInt(2 * occurrence);
+  }
+
+  /** How many words precede an occurrence, in all fields. */
+  public int positionOf(int occurrence) {
+    return places.getInt(2 * occurrence + 1);
+  }
+
+  /** How many columns its definition has. */
+  public int columns() {
+    return numbers.length;
+  }
+
+  public double @Nullable [] numbers(int column) {
+    return column < numbers.length ? numbers[column] : null;
+  }
+
+  public byte @Nullable [] sortKey(int column) {
+    return column < sortKeys.length ? sortKeys[column] : null;
+  }
+
+  /** Hands over the vectors of each field. */
+  public List<List<byte[]>> takeVectors() {
+    List<List<byte[]>> taken = vectors;
+    vectors = List.of();
+    return taken;
+  }
+}

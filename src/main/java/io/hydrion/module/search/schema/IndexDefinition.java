@@ -1,0 +1,77 @@
+package io.hydrion.module.search.schema;
+
+/** The options, the schema and the synonyms of an index. Immutable and thread-safe. */
+public final class IndexDefinition {
+  private final IndexOptions options;
+  private final List<IndexField> fields;
+  private final Map<String, IndexField> byName = new HashMap<>();
+  private final Map<String, List<String>> synonyms;
+  private final Map<String, JsonPath> paths = new HashMap<>();
+  private final float[] weights;
+
+  IndexDefinition(IndexOptions options, List<IndexField> fields, Map<String, List<String>> synonyms) {
+    this.options = options;
+    this.fields = fields;
+    this.synonyms = synonyms;
+    weights = new float[fields.size()];
+    for (IndexField field : fields) {
+      if (byName.put(field.name(), field) != null) {
+        throw new CommandError("Duplicate field in schema - " + field.name());
+      }
+      weights[field.number()] = (float) field.weight();
+      if (options.isJson()) {
+        paths.put(field.path(), parsePath(field));
+      }
+    }
+  }
+
+  private static JsonPath parsePath(IndexField field) {
+    try {
+      return JsonContent.parse(field.path());
+    } catch (JsonException e) {
+      throw new CommandError(
+          "Invalid JSONPath '%s' in attribute '%s'".formatted(field.path(), field.name()));
+    }
+  }
+
+  /**
+   * Reads an FT.CREATE, and the FT.ALTERs and FT.SYNUPDATEs after it. It ignores other commands.
+   *
+   * @throws CommandError when one is invalid, or asks for something that is not supported
+   */
+  public static IndexDefinition of(List<List<String>> commands) {
+    return DefinitionParser.parse(commands);
+  }
+
+  public IndexOptions options() {
+    return options;
+  }
+
+  public List<IndexField> fields() {
+    return fields;
+  }
+
+  public @Nullable IndexField field(String name) {
+    return byName.get(name);
+  }
+
+  /** The path of the attribute with a name. Any other name is a path itself. */
+  public String pathOf(String name) {
+    return field(name) instanceof IndexField field ? field.path() : name;
+  }
+
+  /** The groups that each word is in. */
+  public Map<String, List<String>> synonyms() {
+    return synonyms;
+  }
+
+  /** The weight of the field with a number. */
+  public float weight(int field) {
+    return field < weights.length ? weights[field] : 1; // a newer definition may have more
+  }
+
+  /** A path of the schema, parsed; null for any other. */
+  @Nullable JsonPath jsonPath(String text) {
+    return paths.get(text);
+  }
+}

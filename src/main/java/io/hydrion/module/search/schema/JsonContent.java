@@ -1,0 +1,106 @@
+package io.hydrion.module.search.schema;
+
+/** A JSON document as the content of a key. */
+public record JsonContent(Json document, long expiresAt, IndexDefinition definition)
+    implements DocumentContent {
+  /** What a value takes besides its text, in bytes. */
+  private static final int VALUE_BYTES = 16;
+
+  /** Larger integers lose digits as doubles. */
+  private static final double EXACT_MAX = 0x1p53;
+
+  static JsonPath parse(String path) {
+    return JsonPath.parse(TextTokenizer.decode(path));
+  }
+
+  @Override
+  public List<Datum> values(String path, LongConsumer memory) {
+    List<Datum> values = new ArrayList<>(1);
+    for (Json match : matches(path, memory)) {
+      values.add(indexed(match, memory));
+    }
+    return values;
+  }
+
+  private static Datum indexed(Json value, LongConsumer memory) {
+    return switch (value.kind()) {
+      case OBJECT -> Datum.None.MISSING;
+      case ARRAY -> {
+        List<Datum> items = new ArrayList<>();
+        for (JsonCursor item = new JsonCursor(value, JsonBudget.unlimited()); item.next(); ) {
+          memory.accept(VALUE_BYTES);
+          items.add(indexed(item.value(), memory));
+        }
+        yield new Datum.Items(items);
+      }
+      case BOOLEAN -> new Datum.Text(value.toBytes());
+      case INTEGER, NUMBER -> Datum.of(JsonNumbers.doubleValue(value));
+      case STRING, NULL -> shown(value, memory);
+    };
+  }
+
+  @Override
+  public Datum load(String path, boolean showsAll, LongConsumer memory) {
+    List<Json> matches = matches(path, memory);
+    if (matches.isEmpty()) {
+      return Datum.None.MISSING;
+    }
+    Datum first = shown(matches.getFirst(), memory);
+    if (!showsAll) {
+      return first;
+    }
+    ByteArrayOutputStream all = new ByteArrayOutputStream();
+    for (Json match : matches) {
+      memory.accept(2L * match.length());
+      all.write(all.size() == 0 ? '[' : ',');
+      match.writeTo(all::write);
+    }
+    all.write(']');
+    return new Datum.Matches(first, all.toByteArray());
+  }
+
+  private static Datum shown(Json value, LongConsumer memory) {
+    memory.accept(value.length());
+    return switch (value.kind()) {
+      case OBJECT, ARRAY -> new Datum.Text(value.toBytes());
+      case STRING -> new Datum.Text(JsonStrings.content(value, JsonBudget.unlimited()));
+      case BOOLEAN -> Datum.of(value.length() == "true".length());
+      case NULL -> Datum.None.NULL;
+      case INTEGER, NUMBER -> {
+        double number = JsonNumbers.doubleValue(value);
+        yield value.kind() == JsonKind.INTEGER && Math.abs(number) >= EXACT_MAX
+            ? new Datum.Text(value.toBytes())
+            : Datum.of(number);
+      }
+    };
+  }
+
+  @Override
+  public List<Datum> loadAll(boolean showsAll, LongConsumer memory) {
+    return List.of(Datum.of("$"), new Datum.Text(load("$", showsAll, memory).toBytes()));
+  }
+
+  /** None for a name that is no path. */
+  private List<Json> matches(String text, LongConsumer memory) {
+    JsonPath path = text.contains("?") ? null : definition.jsonPath(text); // filters have state
+    if (path == null && JsonPath.isLegacy(text) && definition.jsonPath(text) == null) {
+      return List.of();
+    }
+    List<Json> matches = new ArrayList<>(1);
+    JsonBudget budget = new JsonBudget(true, (held, more) -> {});
+    budget.allowFor(document.length());
+    try {
+      (path == null ? parse(text) : path)
+          .forEach(
+              document,
+              budget,
+              match -> {
+                memory.accept(VALUE_BYTES);
+                matches.add(match.value());
+              });
+    } catch (JsonException e) {
+      throw new CommandError("Invalid JSONPath: " + e.getMessage());
+    }
+    return matches;
+  }
+}

@@ -1,0 +1,124 @@
+package io.hydrion.module.search.text;
+
+/** Marks the words of a query in a text, and cuts out the passages that have them. */
+public final class Highlighter {
+  /** A passage's length is given in words, and measured in bytes. */
+  private static final int BYTES_PER_WORD = 6;
+
+  /** What surrounds a word that matches. */
+  public record Tags(String open, String close) {
+    public static final Tags NONE = new Tags("", "");
+  }
+
+  /**
+   * The shape of a summary.
+   *
+   * @param words about how many each passage has
+   * @param separator follows each passage
+   */
+  public record Summary(int passages, int words, String separator) {}
+
+  /** The matches from one index to before another. */
+  private record Passage(int first, int end) {}
+
+  private final String text;
+  private final Tags tags;
+  private final LongConsumer memory;
+  private final IntArrayList starts = new IntArrayList();
+  private final IntArrayList ends = new IntArrayList();
+  private final StringBuilder out = new StringBuilder();
+
+  /**
+   * Finds the matches.
+   *
+   * @param matches gets each word in lower case
+   * @param memory is told of bytes before they are taken, and may throw
+   */
+  public Highlighter(String text, Predicate<String> matches, Tags tags, LongConsumer memory) {
+    this.text = text;
+    this.tags = tags;
+    this.memory = memory;
+    for (TextTokenizer words = new TextTokenizer(text); words.next(); ) {
+      if (matches.test(words.word())) {
+        memory.accept(4L * Integer.BYTES);
+        starts.add(words.start());
+        ends.add(words.end());
+      }
+    }
+  }
+
+  /** The whole text, with tags. */
+  public String highlight() {
+    write(0, new Passage(0, starts.size()), text.length(), "");
+    return out.toString();
+  }
+
+  /** The passages with the most matches, in the order of the text; without any, its beginning. */
+  public String summarize(Summary summary) {
+    int reach = (int) Math.min(text.length(), summary.words / 2L * BYTES_PER_WORD);
+    if (starts.isEmpty()) {
+      long length = Math.min((long) summary.passages * summary.words, text.length()) * BYTES_PER_WORD;
+      return length >= text.length() ? text : text.substring(0, cutAfter(0, (int) length));
+    }
+    List<Passage> passages = new ArrayList<>();
+    int first = 0;
+    for (int i = 1; i <= starts.size(); i++) {
+      if (i == starts.size() || starts.getInt(i) - ends.getInt(i - 1) > reach) {
+        passages.add(new Passage(first, i));
+        first = i;
+      }
+    }
+    passages.stream()
+        .sorted(Comparator.comparingInt(passage -> passage.first - passage.end))
+        .limit(summary.passages)
+        .sorted(Comparator.comparingInt(Passage::first))
+        .forEach(
+            passage ->
+                write(
+                    cutBefore(starts.getInt(passage.first), reach),
+                    passage,
+                    cutAfter(ends.getInt(passage.end - 1), reach),
+                    summary.separator));
+    return out.toString();
+  }
+
+  /** Where the context before an offset begins. Its first word may be cut, so it is left out. */
+  private int cutBefore(int offset, int reach) {
+    int at = Math.max(0, offset - reach);
+    while (at < offset && isInWord(at)) {
+      at++;
+    }
+    while (at < offset && !isInWord(at)) {
+      at++;
+    }
+    return at;
+  }
+
+  /** Likewise, where the context after an offset ends. */
+  private int cutAfter(int offset, int reach) {
+    int at = (int) Math.min(text.length(), (long) offset + reach);
+    while (at > offset && isInWord(at - 1)) {
+      at--;
+    }
+    while (at > offset + 1 && !isInWord(at - 1)) {
+      at--;
+    }
+    return at;
+  }
+
+  private boolean isInWord(int at) {
+    return TextTokenizer.isWordByte(text.charAt(at));
+  }
+
+  private void write(int from, Passage passage, int to, String separator) {
+    long tagBytes = (long) (passage.end - passage.first) * (tags.open.length() + tags.close.length());
+    memory.accept(3 * (tagBytes + to - from + separator.length())); // the buffer, and two copies
+    int at = from;
+    for (int i = passage.first; i < passage.end; i++) {
+      out.append(text, at, starts.getInt(i)).append(tags.open);
+      at = ends.getInt(i);
+      out.append(text, starts.getInt(i), at).append(tags.close);
+    }
+    out.append(text, at, to).append(separator);
+  }
+}

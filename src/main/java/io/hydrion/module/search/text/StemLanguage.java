@@ -1,0 +1,96 @@
+package io.hydrion.module.search.text;
+
+import org.tartarus.snowball.ext.danishStemmer;
+import org.tartarus.snowball.ext.dutchStemmer;
+import org.tartarus.snowball.ext.englishStemmer;
+import org.tartarus.snowball.ext.finnishStemmer;
+import org.tartarus.snowball.ext.frenchStemmer;
+import org.tartarus.snowball.ext.germanStemmer;
+import org.tartarus.snowball.ext.hungarianStemmer;
+import org.tartarus.snowball.ext.italianStemmer;
+import org.tartarus.snowball.ext.norwegianStemmer;
+import org.tartarus.snowball.ext.portugueseStemmer;
+import org.tartarus.snowball.ext.romanianStemmer;
+import org.tartarus.snowball.ext.russianStemmer;
+import org.tartarus.snowball.ext.spanishStemmer;
+import org.tartarus.snowball.ext.swedishStemmer;
+import org.tartarus.snowball.ext.turkishStemmer;
+
+/** The languages that have a Snowball stemmer (snowballstem.org). Thread-safe. */
+public enum StemLanguage {
+  DANISH, DUTCH, ENGLISH, FINNISH, FRENCH, GERMAN, HUNGARIAN, ITALIAN, NORWEGIAN, PORTUGUESE,
+  ROMANIAN, RUSSIAN, SPANISH, SWEDISH, TURKISH;
+
+  /** A longer word is its own stem. In bytes. */
+  private static final int WORD_MAX = 48;
+
+  /** The latest stem for each hash of a word. Threads race for it, which at worst costs a miss. */
+  private static final @Nullable Stem[] RECENT = new Stem[1 << 13];
+
+  private record Stem(StemLanguage language, String word, String stem) {}
+
+  /** The language of a name in any case; null if there is none. */
+  public static @Nullable StemLanguage find(String name) {
+    return Arrays.stream(values())
+        .filter(language -> language.name().equalsIgnoreCase(name))
+        .findAny()
+        .orElse(null);
+  }
+
+  /**
+   * As {@link #find}, for an argument.
+   *
+   * @throws CommandError if there is none
+   */
+  public static StemLanguage of(String name) {
+    if (find(name) instanceof StemLanguage language) {
+      return language;
+    }
+    throw new CommandError(
+        "Invalid language: the supported ones are "
+            + Arrays.stream(values()).map(StemLanguage::label).collect(Collectors.joining(", ")));
+  }
+
+  public String label() {
+    return name().toLowerCase(Locale.ROOT);
+  }
+
+  /** The stem of a word in lower case. */
+  public String stem(String word) {
+    if (word.length() > WORD_MAX) {
+      return word;
+    }
+    int place = HashCommon.mix(word.hashCode()) & (RECENT.length - 1);
+    if (RECENT[place] instanceof Stem known && known.language == this && known.word.equals(word)) {
+      return known.stem;
+    }
+    SnowballStemmer stemmer = newStemmer();
+    String characters = TextTokenizer.decode(word);
+    stemmer.setCurrent(characters);
+    stemmer.stem();
+    String found = stemmer.getCurrent();
+    String stem = found.equals(characters) ? word : TextTokenizer.encode(found);
+    RECENT[place] = new Stem(this, word, stem);
+    return stem;
+  }
+
+  private SnowballStemmer newStemmer() {
+    return switch (this) {
+      case DANISH -> new danishStemmer();
+      case DUTCH -> new dutchStemmer();
+      case ENGLISH -> new englishStemmer();
+      case FINNISH -> new finnishStemmer();
+      case FRENCH -> new frenchStemmer();
+      case GERMAN -> new germanStemmer();
+      case HUNGARIAN -> new hungarianStemmer();
+      case ITALIAN -> new italianStemmer();
+      case NORWEGIAN -> new norwegianStemmer();
+      case PORTUGUESE -> new portugueseStemmer();
+      case ROMANIAN -> new romanianStemmer();
+      case RUSSIAN -> new russianStemmer();
+      case SPANISH -> new spanishStemmer();
+      case SWEDISH -> new swedishStemmer();
+      case TURKISH -> new turkishStemmer();
+    };
+  }
+}

@@ -1,0 +1,104 @@
+package io.hydrion.module.search.text;
+
+/**
+ * The words of a text, one after the other. Blanks and all punctuation but the underscore separate
+ * them, unless a backslash precedes.
+ */
+public final class TextTokenizer {
+  private final String text;
+  private int start;
+  private int end;
+  private boolean hasEscapes;
+
+  public TextTokenizer(String text) {
+    this.text = text;
+  }
+
+  /** Whether a byte can be part of a word without a backslash. */
+  public static boolean isWordByte(char c) {
+    return c >= 0x80
+        || c == '_'
+        || (c >= 'a' && c <= 'z')
+        || (c >= 'A' && c <= 'Z')
+        || (c >= '0' && c <= '9');
+  }
+
+  /** A text in lower case. Of one that is not UTF-8, only the ASCII letters change. */
+  public static String fold(String text) {
+    int bits = 0;
+    for (int i = 0; i < text.length(); i++) {
+      bits |= text.charAt(i);
+    }
+    if (bits < 0x80) {
+      return text.toLowerCase(Locale.ROOT);
+    }
+    String decoded = decode(text);
+    if (encode(decoded).equals(text)) {
+      return encode(decoded.toLowerCase(Locale.ROOT));
+    }
+    byte[] bytes = Bytes.of(text);
+    for (int i = 0; i < bytes.length; i++) {
+      bytes[i] = (byte) Bytes.lower(bytes[i]);
+    }
+    return Bytes.string(bytes);
+  }
+
+  /** The characters that the bytes of a text stand for. */
+  public static String decode(String text) {
+    return new String(Bytes.of(text), UTF_8);
+  }
+
+  static String encode(String characters) {
+    return Bytes.string(Bytes.utf8(characters));
+  }
+
+  /** Moves to the next word; false if there is none. */
+  public boolean next() {
+    start = end;
+    while (start < text.length() && !isWordByte(text.charAt(start)) && !isEscape(start)) {
+      start++;
+    }
+    hasEscapes = false;
+    for (end = start; end < text.length(); end++) {
+      if (isEscape(end)) {
+        hasEscapes = true;
+        end++;
+      } else if (!isWordByte(text.charAt(end))) {
+        break;
+      }
+    }
+    return end > start;
+  }
+
+  private boolean isEscape(int at) {
+    return text.charAt(at) == '\\' && at + 1 < text.length();
+  }
+
+  /** The current word in lower case, without its backslashes. */
+  public String word() {
+    String word = text.substring(start, end);
+    return fold(hasEscapes ? unescape(word) : word);
+  }
+
+  /** A text without the backslashes that precede blanks and punctuation. */
+  public static String unescape(String text) {
+    StringBuilder plain = new StringBuilder(text.length());
+    for (int i = 0; i < text.length(); i++) {
+      if (text.charAt(i) == '\\' && i + 1 < text.length()) {
+        char next = text.charAt(i + 1);
+        i += next == '_' || !isWordByte(next) ? 1 : 0;
+      }
+      plain.append(text.charAt(i));
+    }
+    return plain.toString();
+  }
+
+  /** Where the current word begins in the text. */
+  int start() {
+    return start;
+  }
+
+  int end() {
+    return end;
+  }
+}
