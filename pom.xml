@@ -597,6 +597,11 @@
               <release>25</release>
               <multiReleaseOutput>true</multiReleaseOutput>
               <compileSourceRoots><root>${project.basedir}/src/main/java25</root></compileSourceRoots>
+              <!-- The Vector API, for SimdKernels. -->
+              <compilerArgs combine.children="append">
+                <arg>--add-modules=jdk.incubator.vector</arg>
+                <arg>-Xlint:-incubating</arg>
+              </compilerArgs>
             </configuration>
           </execution>
         </executions>
@@ -624,6 +629,7 @@
             --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
             --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED
             --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
+            --add-exports=java.base/jdk.internal.module=ALL-UNNAMED
             -XX:+EnableDynamicAgentLoading -da:org.apache.calcite... -Dhydrion.hash.seed=20240229
             -Dhydrion.leakDetection=true -Dhydrion.nativeMemory=true ${test.jvm}
           </argLine>

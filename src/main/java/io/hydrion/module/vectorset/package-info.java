@@ -1,0 +1,12 @@
+/**
+ * Nearest-neighbour search among vectors. It knows no server.
+ *
+ * <p>A {@link io.hydrion.module.vectorset.VectorSpace} encodes vectors and measures their
+ * distances. {@code NodeTable} holds them with their links, {@code Hnsw} decides the links, and
+ * {@code GraphWalk} follows them. Queries read a {@code NodeView}, which needs no lock and does not
+ * change. {@link io.hydrion.module.vectorset.VectorIndex} makes a thread-safe index of these parts.
+ */
+@NullMarked
+package io.hydrion.module.vectorset;
+
+import org.jspecify.annotations.NullMarked;
