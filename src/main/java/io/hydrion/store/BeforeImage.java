@@ -5,6 +5,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.Span;
 import io.hydrion.store.arena.ArenaImage;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -162,6 +163,9 @@ public final class BeforeImage {
   /** Releases all memory once the image has been read. */
   public synchronized void close() {
     isClosed = true;
+    if (value instanceof ObjectValue captured) {
+      captured.endCapture();
+    }
     value = null;
     imageEntry.clear();
     copy = BufferPool.release(copy);

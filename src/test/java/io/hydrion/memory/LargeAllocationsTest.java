@@ -115,6 +115,19 @@ class LargeAllocationsTest extends CommandTest {
   }
 
   @Test
+  void vectorSets_askTheHeap() throws IOException {
+    String uses =
+        """
+        VADD v VALUES 1 1 @ SETATTR @; VSETATTR v @ @; VGETATTR v @; VSIM v ELE @ WITHATTRIBS FILTER .a
+        VEMB v @; VLINKS v @; VRANDMEMBER v -2; DUMP v; COPY v w; DEBUG DIGEST; DEBUG RELOAD; VREM v @
+        """
+            + "VADD r REDUCE 1024 VALUES 1024 "
+            + "1 ".repeat(1024)
+            + "e; DUMP r; DEBUG RELOAD";
+    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+  }
+
+  @Test
   void tables_askTheHeap() throws IOException {
     assertThatAllAsk(directory, this::useTables);
   }

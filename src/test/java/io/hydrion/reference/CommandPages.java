@@ -36,7 +36,8 @@ final class CommandPages {
           Map.entry("sorted-set", "Sorted set"),
           Map.entry("tdigest", "t-digest"),
           Map.entry("topk", "Top-k"),
-          Map.entry("transactions", "Transaction"));
+          Map.entry("transactions", "Transaction"),
+          Map.entry("vectorset", "Vector set"));
 
   private static final Map<String, String> GUIDES =
       Map.of(
@@ -45,6 +46,7 @@ final class CommandPages {
           "cms", "guides/sketches",
           "tdigest", "guides/sketches",
           "topk", "guides/sketches",
+          "vectorset", "guides/vector-sets",
           "cluster", "operate/cluster",
           "event", "guides/events",
           "json", "guides/json",

@@ -6,8 +6,11 @@ import java.util.function.IntPredicate;
 
 /** The search for the nodes near one vector, along links or by a scan. One thread uses it. */
 final class GraphWalk {
-  /** About how many distances it computes or skips between two calls of its check. */
-  static final int CHECK_INTERVAL = 256;
+  /** The work between two calls of the check, in distances of short vectors. */
+  private static final int CHECK_INTERVAL = 256;
+
+  /** A distance counts once more for each so many bytes of a vector. */
+  private static final int BYTES_PER_DISTANCE = 1024;
 
   static final Runnable UNCHECKED = () -> {};
   static final IntPredicate ANY = slot -> true;
@@ -22,7 +25,7 @@ final class GraphWalk {
   private final VectorSpace space;
   private final byte[] query;
   private final Runnable check;
-  private int unchecked;
+  private long unchecked;
 
   /** A search that calls a check now and then, which may end it by throwing. */
   GraphWalk(NodeReader nodes, VectorSpace space, byte[] query, Runnable check) {
@@ -33,14 +36,13 @@ final class GraphWalk {
   }
 
   float distance(byte[] vector) {
-    spend();
+    spend(1 + vector.length / BYTES_PER_DISTANCE);
     return space.distance(query, vector);
   }
 
-  /** Counts a piece of work towards the next check. */
-  void spend() {
-    if (++unchecked == CHECK_INTERVAL) {
-      unchecked = 0;
+  /** Counts work towards the next checks, in distances of short vectors. */
+  void spend(long distances) {
+    for (unchecked += distances; unchecked >= CHECK_INTERVAL; unchecked -= CHECK_INTERVAL) {
       check.run();
     }
   }
@@ -54,7 +56,7 @@ final class GraphWalk {
           found.add(distance, slot);
         }
       } else {
-        spend();
+        spend(1);
       }
     }
   }

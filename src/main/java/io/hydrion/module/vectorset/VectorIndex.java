@@ -286,7 +286,7 @@ public final class VectorIndex {
    * @param ef how many candidates a walk keeps, if that is more than {@code k}; more give a better
    *     recall. Where it is cheaper, the vectors are scanned instead, which is exact.
    * @param filter null: all labels
-   * @param check called every few hundred vectors; what it throws ends the query
+   * @param check called at least every 256 vectors; what it throws ends the query
    */
   public List<Match> nearest(
       byte[] query, int k, int ef, @Nullable LabelFilter filter, Runnable check) {
@@ -382,7 +382,7 @@ public final class VectorIndex {
       LongArrayList labels = new LongArrayList();
       filter.forEach(
           label -> {
-            walk.spend();
+            walk.spend(1);
             float distance = distance(label, query);
             if (found.admits(distance)) {
               found.add(distance, labels.size());
@@ -401,7 +401,7 @@ public final class VectorIndex {
       List<Match> matches = new ArrayList<>();
       LongOpenHashSet seen = hasSharedLabels ? new LongOpenHashSet() : null;
       for (int i = 0; i < sorted.length && matches.size() < countMax; i++) {
-        walk.spend();
+        walk.spend(1);
         long label = view.content(Candidates.slot(sorted[i])).label();
         float distance = Candidates.distance(sorted[i]);
         if (distance <= radius && (seen == null || seen.add(label))) {

@@ -101,18 +101,22 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
         switch (metric) {
           case L2 -> squaredDistance(a, b);
           case IP -> 1 - dot(a, b);
-          case COSINE -> Math.min(2, Math.max(0, 1 - dot(a, b) * (scale(a) * scale(b))));
+          case COSINE -> Math.min(2, Math.max(0, cosineDistance(a, b)));
         };
     return Float.isNaN(distance) ? Float.POSITIVE_INFINITY : distance;
   }
 
+  private float cosineDistance(byte[] a, byte[] b) {
+    return type == VectorType.BIT
+        ? 2f * DistanceKernels.differentBits(a, b, blobBytes()) / dimensions
+        : 1 - dot(a, b) * (scale(a) * scale(b));
+  }
+
   private float dot(byte[] a, byte[] b) {
-    return switch (type) {
-      case INT8 -> DistanceKernels.best().dotOfBytes(a, b, 0, dimensions);
-      case BIT -> dimensions - 2 * DistanceKernels.differentBits(a, b, blobBytes());
-      case FLOAT32, FLOAT64, FLOAT16, BFLOAT16, UINT8 ->
-          DistanceKernels.best().dot(type, a, b, 0, dimensions);
-    };
+    DistanceKernels kernels = DistanceKernels.best();
+    return type == VectorType.INT8
+        ? (float) kernels.dotOfBytes(a, b, 0, dimensions)
+        : kernels.dot(type, a, b, 0, dimensions);
   }
 
   private float squaredDistance(byte[] a, byte[] b) {

@@ -4,7 +4,11 @@
  * <p>A {@link io.hydrion.module.vectorset.VectorSpace} encodes vectors and measures their
  * distances. {@code NodeTable} holds them with their links, {@code Hnsw} decides the links, and
  * {@code GraphWalk} follows them. Queries read a {@code NodeView}, which needs no lock and does not
- * change. {@link io.hydrion.module.vectorset.VectorIndex} makes a thread-safe index of these parts.
+ * change.
+ *
+ * <p>Two things are made of these parts: {@link io.hydrion.module.vectorset.VectorIndex}, which is
+ * thread-safe, and {@link io.hydrion.module.vectorset.VectorSetValue}, which belongs to the lock of
+ * its key's shard.
  */
 @NullMarked
 package io.hydrion.module.vectorset;

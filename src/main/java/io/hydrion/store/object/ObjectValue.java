@@ -39,6 +39,9 @@ public interface ObjectValue extends Value {
     return copy();
   }
 
+  /** Called on what {@link #capture} has returned, once nobody reads it any more. */
+  default void endCapture() {}
+
   /**
    * The heap that {@link #capture} allocates or may keep alive, in bytes. Snapshots limit the sum.
    */

@@ -1,0 +1,124 @@
+package io.hydrion.module.vectorset;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The FILTER of a search in a vector set: an expression over the top-level fields of an element's
+ * attribute, such as {@code .year >= 1980 and .genre in ["drama", "crime"]}. Immutable.
+ */
+public final class AttributeFilter {
+  /** A part of the expression. Its values are doubles, strings, lists of values, and NULL. */
+  @FunctionalInterface
+  interface Term {
+    Object evaluate(Object[] fields);
+  }
+
+  /** JSON's null. */
+  static final Object NULL = new Object();
+
+  /** An attribute that is longer, in bytes, matches no expression that names a field. */
+  private static final int ATTRIBUTE_MAX = 1 << 20;
+
+  /** Reading this many characters takes about as long as a distance. */
+  private static final int CHARACTERS_PER_STEP = 16;
+
+  private static final JsonFactory FACTORY =
+      JsonFactory.builder()
+          .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES) // clients would fill its table
+          .build();
+
+  private final Term root;
+  private final Map<String, Integer> fields;
+  private final int length;
+  private final int operators;
+
+  AttributeFilter(Term root, Map<String, Integer> fields, int length, int operators) {
+    this.root = root;
+    this.fields = fields;
+    this.length = length;
+    this.operators = operators;
+  }
+
+  /**
+   * Compiles an expression.
+   *
+   * @throws IllegalArgumentException with a message for the client
+   */
+  public static AttributeFilter of(String expression) {
+    return new AttributeFilterParser(expression).parse();
+  }
+
+  /**
+   * Whether an attribute passes. None does that lacks one of the fields, or has an object there.
+   *
+   * @param spend is told beforehand how many distances the work may be worth
+   */
+  boolean accepts(byte @Nullable [] attribute, LongConsumer spend) {
+    if (attribute == null) {
+      return false;
+    }
+    spend.accept((length + (long) attribute.length * (1 + operators / 4)) / CHARACTERS_PER_STEP);
+    Object[] values = new Object[fields.size()];
+    return (fields.isEmpty() || read(attribute, values))
+        && FilterOperator.isTrue(root.evaluate(values));
+  }
+
+  /** Reads only as far as it must; returns whether it has found all fields. */
+  private boolean read(byte[] attribute, Object[] values) {
+    String text = attribute.length > ATTRIBUTE_MAX ? "" : new String(attribute, UTF_8);
+    if (!text.stripLeading().startsWith("{")) {
+      return false;
+    }
+    try (JsonParser parser = FACTORY.createParser(text)) {
+      parser.nextToken();
+      int missing = values.length;
+      while (missing > 0 && parser.nextToken() == JsonToken.FIELD_NAME) {
+        Integer field = fields.get(parser.currentName());
+        parser.nextToken();
+        if (field == null || values[field] != null) {
+          parser.skipChildren();
+        } else if (valueAt(parser) instanceof Object value) {
+          values[field] = value;
+          missing--;
+        } else {
+          return false;
+        }
+      }
+      return missing == 0;
+    } catch (IOException e) {
+      return false; // it is not JSON
+    }
+  }
+
+  /** Null for an object, and for an array that has one. The parser limits the depth. */
+  private static @Nullable Object valueAt(JsonParser parser) throws IOException {
+    return switch (parser.currentToken()) {
+      case VALUE_STRING -> parser.getText();
+      case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> parser.getDoubleValue();
+      case VALUE_TRUE, VALUE_FALSE -> FilterOperator.truth(parser.getBooleanValue());
+      case VALUE_NULL -> NULL;
+      case START_ARRAY -> {
+        List<Object> list = new ArrayList<>();
+        while (parser.nextToken() != JsonToken.END_ARRAY) {
+          Object element = valueAt(parser);
+          if (element == null) {
+            yield null;
+          }
+          list.add(element);
+        }
+        yield list;
+      }
+      case null, default -> null;
+    };
+  }
+}

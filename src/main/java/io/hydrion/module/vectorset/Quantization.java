@@ -1,0 +1,78 @@
+package io.hydrion.module.vectorset;
+
+import io.hydrion.module.vectorset.VectorElement.Embedding;
+
+/** How a vector set stores components. The arithmetic is in floats, to round as Redis does. */
+public enum Quantization {
+  NOQUANT(0, "f32", VectorType.FLOAT32),
+  Q8(1, "int8", VectorType.INT8),
+  BIN(2, "bin", VectorType.BIT);
+
+  /** Its number in snapshots. */
+  final int id;
+
+  private final String label;
+  private final VectorType type;
+
+  Quantization(int id, String label, VectorType type) {
+    this.id = id;
+    this.label = label;
+    this.type = type;
+  }
+
+  /** Its name in replies. */
+  public String label() {
+    return label;
+  }
+
+  VectorSpace space(int dimensions) {
+    return new VectorSpace(type, dimensions, VectorMetric.COSINE);
+  }
+
+  /** Normalizes and quantizes a vector. One that is not finite ends up near to nothing. */
+  public Embedding encode(float[] components) {
+    float norm = norm(components);
+    float range = 0;
+    for (int i = 0; this == Q8 && i < components.length; i++) {
+      range = Math.max(range, Math.abs(components[i] / norm));
+    }
+    float steps = range == 0 ? 0 : Byte.MAX_VALUE / range;
+    byte[] vector = space(components.length).blank();
+    for (int i = 0; i < components.length; i++) {
+      float unit = components[i] / norm;
+      type.set(
+          vector, i, this == Q8 ? Math.copySign(Math.round(Math.abs(unit) * steps), unit) : unit);
+    }
+    return embedding(vector, norm, range);
+  }
+
+  /** Completes a {@link VectorSpace#blank} whose components are set. */
+  Embedding embedding(byte[] vector, float norm, float range) {
+    return new Embedding(
+        VectorSpace.scaled(vector, this == Q8 ? range / Byte.MAX_VALUE : 1), norm, range);
+  }
+
+  /** The length; 1 for a zero vector. */
+  private static float norm(float[] components) {
+    float squares = 0;
+    double wideSquares = 0;
+    for (float component : components) {
+      squares += component * component;
+      wideSquares += (double) component * component;
+    }
+    boolean fits = squares >= Float.MIN_NORMAL && squares <= Float.MAX_VALUE;
+    return wideSquares == 0
+        ? 1
+        : (float) Math.min(Math.sqrt(fits ? squares : wideSquares), Float.MAX_VALUE);
+  }
+
+  /** About the component that was given; with BIN only its sign. */
+  public float decode(Embedding embedding, int i) {
+    float stored = (float) type.get(embedding.vector(), i);
+    return switch (this) {
+      case NOQUANT -> stored * embedding.norm();
+      case Q8 -> stored * embedding.range() / Byte.MAX_VALUE * embedding.norm();
+      case BIN -> stored;
+    };
+  }
+}
