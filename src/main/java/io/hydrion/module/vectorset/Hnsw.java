@@ -81,14 +81,15 @@ final class Hnsw {
     int copy = entry == NONE ? NONE : first(slots(near[0]), other -> areCopies(node, other));
     if (copy != NONE) {
       chain(node, copy);
-    } else {
-      nodes.setLevel(node, level);
-      for (int layer = 0; layer < near.length; layer++) {
-        link(node, layer, near[layer]);
-      }
     }
-    boolean isHighest = entry == NONE || nodes.level(node) > nodes.level(entry);
-    nodes.setGraph(node + 1, isHighest ? node : entry);
+    int head = copy == NONE ? node : copy; // it stands for its copies in the upper layers
+    int lowest = copy == NONE ? 0 : nodes.level(copy) + 1;
+    boolean isHighest = entry == NONE || level > nodes.level(entry);
+    nodes.setLevel(head, Math.max(level, nodes.level(head)));
+    for (int layer = lowest; layer < near.length; layer++) {
+      link(head, layer, near[layer]);
+    }
+    nodes.setGraph(node + 1, isHighest ? head : entry);
   }
 
   /** One in M nodes of a layer is also in the next. */

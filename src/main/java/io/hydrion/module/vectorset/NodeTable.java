@@ -277,11 +277,12 @@ final class NodeTable implements NodeReader {
     return page(slot).upperLayers(slot).length;
   }
 
-  /** Sets the level of a node that has no links above layer 0. */
+  /** Sets the level of a node that has no links above it. */
   synchronized void setLevel(int slot, int level) {
-    if (level != level(slot)) {
-      int[][] layers = level == 0 ? NodePage.NO_LAYERS : new int[level][];
-      Arrays.fill(layers, NO_LINKS);
+    int[][] old = page(slot).upperLayers(slot);
+    if (level != old.length) {
+      int[][] layers = level == 0 ? NodePage.NO_LAYERS : Arrays.copyOf(old, level);
+      Arrays.fill(layers, Math.min(old.length, level), level, NO_LINKS);
       setUpperLayers(slot, layers);
     }
   }

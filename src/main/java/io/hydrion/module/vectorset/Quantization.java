@@ -56,9 +56,14 @@ public enum Quantization {
   private static float norm(float[] components) {
     float squares = 0;
     double wideSquares = 0;
-    for (float component : components) {
-      squares += component * component;
-      wideSquares += (double) component * component;
+    float group = 0;
+    for (int i = 0; i < components.length; i++) {
+      group += components[i] * components[i];
+      wideSquares += (double) components[i] * components[i];
+      if (i % 4 == 3 || i >= (components.length & -4)) { // sums of four give Redis's last bit
+        squares += group;
+        group = 0;
+      }
     }
     boolean fits = squares >= Float.MIN_NORMAL && squares <= Float.MAX_VALUE;
     return wideSquares == 0
@@ -66,13 +71,18 @@ public enum Quantization {
         : (float) Math.min(Math.sqrt(fits ? squares : wideSquares), Float.MAX_VALUE);
   }
 
-  /** About the component that was given; with BIN only its sign. */
-  public float decode(Embedding embedding, int i) {
-    float stored = (float) type.get(embedding.vector(), i);
-    return switch (this) {
-      case NOQUANT -> stored * embedding.norm();
-      case Q8 -> stored * embedding.range() / Byte.MAX_VALUE * embedding.norm();
-      case BIN -> stored;
-    };
+  /** About the components that were given; with BIN only their signs. */
+  public float[] decode(Embedding embedding, int dimensions) {
+    float[] components = new float[dimensions];
+    for (int i = 0; i < dimensions; i++) {
+      float stored = (float) type.get(embedding.vector(), i);
+      components[i] =
+          switch (this) {
+            case NOQUANT -> stored * embedding.norm();
+            case Q8 -> stored * embedding.range() / Byte.MAX_VALUE * embedding.norm();
+            case BIN -> stored;
+          };
+    }
+    return components;
   }
 }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.vectorset.AttributeFilter;
+import io.hydrion.module.vectorset.Quantization;
 import io.hydrion.module.vectorset.VectorElement;
 import io.hydrion.module.vectorset.VectorProjection;
 import io.hydrion.module.vectorset.VectorSetShape;
@@ -57,7 +58,9 @@ final class SimilaritySearch {
     this.set = set;
     VectorArguments arguments = new VectorArguments(request);
     byte[] vector =
-        arguments.option("ele") ? vectorOf(request.copy(arguments.next())) : encode(arguments.vector());
+        arguments.option("ele")
+            ? vectorOf(request.copy(arguments.next()))
+            : encode(arguments.vector());
     long count = 10;
     long ef = 100;
     long stepsMax = 0;
@@ -90,9 +93,13 @@ final class SimilaritySearch {
     question = new Question(vector, (int) Math.min(count, most), width, filter, stepsMax);
   }
 
+  /** It is normalized again, which makes up for a part of the quantization's error. */
   private byte[] vectorOf(byte[] name) {
     if (set.get(name) instanceof VectorElement element) {
-      return element.embedding().vector();
+      Quantization quantization = set.shape().quantization();
+      return quantization
+          .encode(quantization.decode(element.embedding(), set.shape().dimensions()))
+          .vector();
     }
     throw new CommandError("ERR element not found in set");
   }

@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Vector sets: named vectors, and the search for the most similar ones. */
 final class VectorSetCommands {
-  private static final String VECTOR = "FP32 vector | VALUES count component:double [component ...]";
+  private static final String VECTOR =
+      "FP32 vector | VALUES count component:double [component ...]";
 
   static final List<CommandDefinition> TABLE =
       List.of(
@@ -96,7 +97,8 @@ final class VectorSetCommands {
           row("VLINKS", READONLY | FAST, "RO ACCESS")
               .syntax("key element [WITHSCORES]")
               .complexity("O(M), M = links of the element")
-              .summary("Returns the neighbours of an element in each layer of a vector set's graph.")
+              .summary(
+                  "Returns the neighbours of an element in each layer of a vector set's graph.")
               .run(VectorSetCommands::links),
           row("VRANDMEMBER", READONLY, "RO ACCESS")
               .syntax("key [count]")
@@ -247,8 +249,8 @@ final class VectorSetCommands {
     Quantization quantization = set.shape().quantization();
     if (request.argc() == 3) {
       out.array(set.shape().dimensions());
-      for (int i = 0; i < set.shape().dimensions(); i++) {
-        out.real(quantization.decode(embedding, i));
+      for (float component : quantization.decode(embedding, set.shape().dimensions())) {
+        out.real(component);
       }
       return;
     }
