@@ -80,6 +80,7 @@ class ArchitectureTest {
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
           event.command event.tool
+          search.aggregate search.suggest search.service
           """);
 
   /** What every package may use. */
@@ -145,6 +146,8 @@ class ArchitectureTest {
     "module.event, module.event persistence.log persistence.wal",
     "store, store config",
     "module.sketch, module.sketch util.algorithm store.object store.arena",
+    "module.search.aggregate, module.search.aggregate protocol util.algorithm",
+    "module.search.suggest, module.search.suggest protocol store.object",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })

@@ -342,7 +342,8 @@ public final class GeoShape {
         GeoHash.latitude(other));
   }
 
-  private static double distance(double x1, double y1, double x2, double y2) {
+  /** The distance in metres between two pairs of longitude and latitude, in degrees. */
+  public static double distance(double x1, double y1, double x2, double y2) {
     double v = Math.sin((x2 * RADIANS - x1 * RADIANS) / 2);
     double from = y1 * RADIANS;
     double to = y2 * RADIANS;

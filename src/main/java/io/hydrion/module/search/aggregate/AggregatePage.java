@@ -1,0 +1,102 @@
+package io.hydrion.module.search.aggregate;
+
+import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** The rows of one reply. */
+public final class AggregatePage {
+  /**
+   * Where the rows have what replies show.
+   *
+   * @param slots by the names of the properties, in their order
+   * @param all the slot with the fields of {@code LOAD *}, or {@link AggregateScope#UNKNOWN}
+   */
+  record Layout(Map<String, Integer> slots, int all) {}
+
+  private final long total;
+  private final List<Datum[]> rows;
+  private final Layout layout;
+
+  AggregatePage(long total, List<Datum[]> rows, Layout layout) {
+    this.total = total;
+    this.rows = rows;
+    this.layout = layout;
+  }
+
+  /**
+   * Writes the reply of FT.AGGREGATE in the writer's protocol. For a cursor, write the header of an
+   * array of two before it, and the cursor's ID after it.
+   *
+   * <p>The leading count is that of the documents which this page has read, or of the groups which
+   * it has formed, less those that a FILTER has dropped. So it covers all matches only after
+   * SORTBY, GROUPBY or {@code LIMIT 0 0}, and only on a cursor's first page.
+   */
+  public void writeTo(RespWriter out) {
+    if (!out.isResp3()) {
+      out.array(1L + rows.size());
+      out.integer(total);
+      rows.forEach(row -> write(row, out));
+      return;
+    }
+    out.map(5);
+    emptyList("attributes", out);
+    out.simple("format");
+    out.simple("STRING");
+    out.simple("results");
+    out.array(rows.size());
+    for (Datum[] row : rows) {
+      out.map(2);
+      out.simple("extra_attributes");
+      write(row, out);
+      emptyList("values", out);
+    }
+    out.simple("total_results");
+    out.integer(total);
+    emptyList("warning", out);
+  }
+
+  /** Writes the reply of FT.HYBRID, which tells how long the command took. */
+  public void writeHybridTo(RespWriter out, double executionMs) {
+    out.map(4);
+    out.simple("total_results");
+    out.integer(total);
+    out.simple("results");
+    out.array(rows.size());
+    rows.forEach(row -> write(row, out));
+    emptyList("warnings", out);
+    out.simple("execution_time");
+    out.real(executionMs);
+  }
+
+  private static void emptyList(String name, RespWriter out) {
+    out.simple(name);
+    out.array(0);
+  }
+
+  private void write(Datum[] row, RespWriter out) {
+    List<Datum> pairs = new ArrayList<>();
+    layout.slots.forEach(
+        (name, slot) -> {
+          if (row[slot] != MISSING) {
+            pairs.add(Datum.of(name));
+            pairs.add(row[slot]);
+          }
+        });
+    if (layout.all != AggregateScope.UNKNOWN && row[layout.all] instanceof Datum.Items all) {
+      List<Datum> fields = all.items();
+      for (int i = 0; i + 1 < fields.size(); i += 2) {
+        Integer slot = layout.slots.get(Bytes.string(fields.get(i).toBytes()));
+        if (slot == null || row[slot] == MISSING) {
+          pairs.addAll(fields.subList(i, i + 2));
+        }
+      }
+    }
+    out.map(pairs.size() / 2);
+    pairs.forEach(value -> value.writeTo(out));
+  }
+}

@@ -1,0 +1,67 @@
+package io.hydrion.module.search.aggregate;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * A plan that is running; the state of a cursor. Without GROUPBY and SORTBY, it takes from its
+ * source only what a page needs. After an exception, it can only be closed.
+ */
+public final class AggregateRun implements AutoCloseable {
+  private final RowSource rows;
+  private final AggregatePage.Layout layout;
+  private final AggregateContext context;
+  private long pageBytes;
+  private boolean isDone;
+
+  AggregateRun(RowSource rows, AggregatePage.Layout layout, AggregateContext context) {
+    this.rows = rows;
+    this.layout = layout;
+    this.context = context;
+  }
+
+  /**
+   * Computes up to so many rows, so that an error comes before any part of the reply. They stay
+   * charged until the next read, {@link #releasePage} or {@link #close}.
+   */
+  public AggregatePage read(long countMax) {
+    releasePage();
+    context.total = 0;
+    List<Datum[]> page = new ArrayList<>();
+    while (page.size() < countMax && !isDone) {
+      Datum[] row = rows.next();
+      if (row == null) {
+        isDone = true;
+      } else {
+        long bytes = Datum.heapBytes(Arrays.asList(row));
+        context.hold(bytes);
+        pageBytes += bytes;
+        page.add(row);
+      }
+    }
+    return new AggregatePage(Math.max(0, context.total), page, layout);
+  }
+
+  /** Gives back the memory of the last page. A cursor calls this once it has written that. */
+  public void releasePage() {
+    context.drop(pageBytes);
+    pageBytes = 0;
+  }
+
+  /**
+   * Whether a read has come to the end. As in Redis, a full page does not look ahead, so a cursor's
+   * last page may be empty.
+   */
+  public boolean isDone() {
+    return isDone;
+  }
+
+  /** Gives back all memory. It may be called again. */
+  @Override
+  public void close() {
+    isDone = true;
+    pageBytes = 0;
+    context.close();
+  }
+}

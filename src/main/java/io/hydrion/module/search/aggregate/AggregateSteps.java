@@ -1,0 +1,202 @@
+package io.hydrion.module.search.aggregate;
+
+import static io.hydrion.module.search.aggregate.StepArguments.bad;
+import static io.hydrion.module.search.aggregate.StepArguments.property;
+
+import io.hydrion.module.search.aggregate.AggregatePlan.Attribute;
+import io.hydrion.module.search.aggregate.AggregatePlan.Load;
+import io.hydrion.protocol.CommandError;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The steps of one command, as they are parsed: at most 256, with 256 KB of words.
+ *
+ * <p>As in Redis, SORTBY and LIMIT are one step unless a GROUPBY stands between them. It runs where
+ * the first of them was written, the later of MAX and LIMIT counts, and without either it returns
+ * ten rows. Unlike there, a second SORTBY may follow one that has a MAX or a LIMIT.
+ */
+public final class AggregateSteps {
+  /** The name of the score, both of ADDSCORES and of FT.HYBRID's fusion. */
+  public static final String SCORE = "__score";
+
+  private static final int STEPS_MAX = 256;
+  private static final int LENGTH_MAX = 256 * 1024;
+  private static final int LENGTH_PER_WORD = 8;
+
+  /** About the heap that a byte of the words takes once they are parsed. */
+  private static final int HEAP_PER_BYTE = 32;
+
+  private final List<AggregateStep> steps = new ArrayList<>();
+
+  /** The one since the last GROUPBY. */
+  private @Nullable SortStep sort;
+
+  private long length;
+  private boolean hasLoad;
+  private boolean loadsAll;
+
+  /**
+   * Parses the step that begins at a word: LOAD, GROUPBY with its reducers, SORTBY with its MAX,
+   * APPLY, FILTER or LIMIT.
+   *
+   * @param words of the whole command; a view will do, for none is kept
+   * @return the position after the step; {@code at} if the word begins none
+   * @throws CommandError when the step is malformed
+   */
+  public int parse(List<String> words, int at) {
+    StepArguments in = new StepArguments(words, at);
+    if (in.accept("LOAD")) {
+      parseLoad(in);
+    } else if (in.accept("GROUPBY")) {
+      steps.add(GroupStep.parse(in));
+      sort = null;
+    } else if (in.accept("SORTBY")) {
+      if (sort != null && sort.isComplete()) {
+        sort = null;
+      }
+      sort().parseKeys(in);
+    } else if (in.accept("LIMIT")) {
+      sort().parseLimit(in);
+    } else if (in.accept("APPLY")) {
+      parseApply(in);
+    } else if (in.accept("FILTER")) {
+      steps.add(filter(Formula.parse(in.next("APPLY/FILTER"))));
+    }
+    for (String word : words.subList(at, in.position())) {
+      length += LENGTH_PER_WORD + word.length();
+    }
+    if (steps.size() > STEPS_MAX || length > LENGTH_MAX) {
+      throw new CommandError("Too many steps: the limits are 256 steps and 256 KB");
+    }
+    return in.position();
+  }
+
+  private SortStep sort() {
+    if (sort == null) {
+      sort = new SortStep();
+      steps.add(sort);
+    }
+    return sort;
+  }
+
+  private void parseLoad(StepArguments in) {
+    hasLoad = true;
+    List<String> sources = new ArrayList<>();
+    List<String> names = new ArrayList<>();
+    if (in.accept("*")) {
+      loadsAll = true;
+    } else if (in.hasNext() && !in.isAtInteger()) {
+      throw bad("LOAD", "Expected number of fields or `*`");
+    } else {
+      for (StepArguments fields = new StepArguments(in.counted("LOAD"), 0); fields.hasNext(); ) {
+        sources.add(property(fields.next("LOAD")));
+        if (!fields.accept("AS")) {
+          names.add(sources.getLast());
+        } else if (!fields.hasNext()) {
+          throw new CommandError("LOAD path AS name - must be accompanied with NAME");
+        } else if (fields.accept("AS")) {
+          throw new CommandError("Alias for LOAD cannot be `AS`");
+        } else {
+          names.add(fields.next("LOAD"));
+        }
+      }
+    }
+    steps.add(
+        scope -> {
+          for (int i = 0; i < names.size(); i++) {
+            scope.load(sources.get(i), names.get(i));
+          }
+          return (input, context, random) -> input; // the source does the work
+        });
+  }
+
+  private void parseApply(StepArguments in) {
+    String text = in.next("APPLY/FILTER");
+    boolean isNamed = in.accept("AS");
+    if (isNamed && !in.hasNext()) {
+      throw new CommandError("AS needs argument");
+    }
+    steps.add(apply(Formula.parse(text), isNamed ? in.next("AS") : text));
+  }
+
+  private static AggregateStep apply(Formula formula, String name) {
+    return scope -> {
+      int[] slots = scope.find(formula);
+      int result = scope.define(name);
+      return (input, context, random) ->
+          () -> {
+            Datum[] row = input.next();
+            if (row != null) {
+              row[result] = formula.evaluate(row, slots, context);
+            }
+            return row;
+          };
+    };
+  }
+
+  private static AggregateStep filter(Formula formula) {
+    return scope -> {
+      int[] slots = scope.find(formula);
+      return (input, context, random) ->
+          () -> {
+            Datum[] row;
+            while ((row = input.next()) != null
+                && !formula.evaluate(row, slots, context).isTrue()) {
+              context.total--;
+            }
+            return row;
+          };
+    };
+  }
+
+  /**
+   * Makes the plan of FT.AGGREGATE, once all steps have been parsed.
+   *
+   * @param schema gives the attribute of a name, or null; it is not kept
+   * @param yields the properties that come with each match, which replies show first: {@link
+   *     #SCORE} after ADDSCORES, and the names of vector distances
+   * @throws CommandError when a step uses a property that it cannot have
+   */
+  public AggregatePlan plan(Function<String, @Nullable Attribute> schema, List<String> yields) {
+    AggregateScope scope = new AggregateScope(schema, loadsAll);
+    show(yields, scope);
+    steps.forEach(scope::add);
+    return scope.finish(HEAP_PER_BYTE * length);
+  }
+
+  /**
+   * Makes the plan of FT.HYBRID, whose source gives the fused documents, the best first. Without
+   * LOAD, rows have their key and score; without LIMIT, there are ten. NOSORT needs no step.
+   *
+   * @param yields the names that YIELD_SCORE_AS has given in SEARCH and VSIM. The source gives
+   *     {@link Datum.None#MISSING} for a document that is not in that list. It is also asked for
+   *     {@link #SCORE}, the fused score, whatever COMBINE calls it.
+   */
+  public AggregatePlan planHybrid(
+      Function<String, @Nullable Attribute> schema, List<String> yields, RankFusion fusion) {
+    AggregateScope scope = new AggregateScope(schema, loadsAll);
+    scope.offer(Load.Kind.KEY, AggregateScope.KEY);
+    scope.offer(Load.Kind.YIELD, SCORE);
+    if (!hasLoad) {
+      scope.load(AggregateScope.KEY, AggregateScope.KEY);
+    }
+    if (!hasLoad || !fusion.scoreName().equals(SCORE)) {
+      scope.load(SCORE, fusion.scoreName());
+    }
+    show(yields, scope);
+    sort().readAll();
+    steps.forEach(scope::add);
+    return scope.finish(HEAP_PER_BYTE * length);
+  }
+
+  private static void show(List<String> yields, AggregateScope scope) {
+    for (String name : yields) {
+      scope.requireNew(name);
+      scope.offer(Load.Kind.YIELD, name);
+      scope.load(name, name);
+    }
+  }
+}

@@ -1,0 +1,214 @@
+package io.hydrion.module.search.aggregate;
+
+import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+
+import io.hydrion.module.search.aggregate.Formula.Node;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.text.Printable;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Parses a formula by precedence climbing. A sign binds more tightly than any operator, and {@code
+ * !} less tightly than a comparison. Powers group from the right; comparisons do not chain.
+ */
+final class FormulaParser {
+  private static final int LENGTH_MAX = 64 * 1024;
+  private static final int DEPTH_MAX = 64;
+  private static final Pattern NUMBER =
+      Pattern.compile("(?:\\d++\\.?+\\d*+|\\.\\d++)(?:[eE][-+]?+\\d++)?+");
+  private static final List<FormulaOperator> OPERATORS = List.of(FormulaOperator.values());
+
+  private final String text;
+  private final Map<String, Integer> properties = new LinkedHashMap<>();
+  private int at;
+  private int depth;
+
+  FormulaParser(String text) {
+    this.text = text;
+  }
+
+  Formula parse() {
+    if (text.length() > LENGTH_MAX) {
+      throw new CommandError("Expression is longer than " + LENGTH_MAX + " bytes");
+    }
+    Node root = expression(0);
+    if (at < text.length()) {
+      throw syntaxError();
+    }
+    return new Formula(root, List.copyOf(properties.keySet()), text.length());
+  }
+
+  /** Operators of at least a precedence. A chain is evaluated by a loop, so it may be long. */
+  private Node expression(int precedence) {
+    if (++depth > DEPTH_MAX) {
+      throw new CommandError("Expression is nested more than " + DEPTH_MAX + " deep");
+    }
+    Node first = operand();
+    List<FormulaOperator> operators = new ArrayList<>();
+    List<Node> operands = new ArrayList<>();
+    for (FormulaOperator next; (next = operator()) != null && next.precedence >= precedence; ) {
+      if (next.precedence == FormulaOperator.EQUAL.precedence
+          && !operators.isEmpty()
+          && operators.getLast().precedence == next.precedence) {
+        throw syntaxError();
+      }
+      at += next.symbol.length();
+      operators.add(next);
+      operands.add(expression(next.precedence + (next == FormulaOperator.POWER ? 0 : 1)));
+    }
+    depth--;
+    if (operators.isEmpty()) {
+      return first;
+    }
+    return frame -> {
+      Datum value = first.evaluate(frame);
+      for (int i = 0; i < operators.size(); i++) {
+        value = operators.get(i).apply(value, operands.get(i), frame);
+      }
+      return value;
+    };
+  }
+
+  private @Nullable FormulaOperator operator() {
+    skipBlanks();
+    for (FormulaOperator operator : OPERATORS) {
+      if (text.startsWith(operator.symbol, at)) {
+        return operator;
+      }
+    }
+    return null;
+  }
+
+  private Node operand() {
+    if (accept('(')) {
+      Node inner = expression(0);
+      expect(')');
+      return inner;
+    } else if (accept('!')) {
+      Node negated = expression(FormulaOperator.EQUAL.precedence);
+      return frame -> Datum.of(!negated.evaluate(frame).isTrue());
+    } else if (accept('-') || accept('+')) {
+      int sign = text.charAt(at - 1) == '-' ? -1 : 1;
+      Node signed = expression(Integer.MAX_VALUE);
+      return frame -> Datum.of(sign * FormulaOperator.number(signed.evaluate(frame)));
+    } else if (accept('"') || accept('\'')) {
+      return constant(Datum.of(string(text.charAt(at - 1))));
+    } else if (accept('@')) {
+      return property(name());
+    }
+    Matcher number = NUMBER.matcher(text).region(at, text.length());
+    if (number.lookingAt()) {
+      at = number.end();
+      return constant(Datum.of(Double.parseDouble(number.group())));
+    }
+    return symbol(name());
+  }
+
+  private static Node constant(Datum value) {
+    return frame -> value;
+  }
+
+  private int index(String property) {
+    return properties.computeIfAbsent(property, name -> properties.size());
+  }
+
+  private Node property(String name) {
+    int index = index(name);
+    return frame -> {
+      Datum value = frame.row()[frame.slots()[index]].operand();
+      frame.context().work(value.heapBytes());
+      if (value == MISSING && !frame.isLenient() && !name.equals(Formula.TERMS)) {
+        throw new CommandError(
+            "Could not find the value for a parameter name, consider using EXISTS if applicable"
+                + " for "
+                + name);
+      }
+      return value == MISSING ? NULL : value;
+    };
+  }
+
+  private Node symbol(String name) {
+    if (accept('(')) {
+      List<Node> arguments = new ArrayList<>();
+      if (!accept(')')) {
+        do {
+          arguments.add(expression(0));
+        } while (accept(','));
+        expect(')');
+      }
+      return FormulaFunctions.call(name, arguments, () -> property(Formula.TERMS));
+    } else if (name.equals("inf")) {
+      return constant(Datum.of(Double.POSITIVE_INFINITY));
+    } else if (name.equals("NULL")) {
+      return constant(NULL);
+    } else if (at < text.length() && isOfName(text.charAt(at))) {
+      throw syntaxError();
+    }
+    throw new CommandError("Unknown symbol '" + Printable.abbreviate(name, 200) + "'");
+  }
+
+  private String name() {
+    StringBuilder name = new StringBuilder();
+    while (at < text.length() && (skipEscape() || isOfName(text.charAt(at)))) {
+      name.append(text.charAt(at++));
+    }
+    if (name.isEmpty()) {
+      throw syntaxError();
+    }
+    return name.toString();
+  }
+
+  private String string(char quote) {
+    StringBuilder string = new StringBuilder();
+    while (at < text.length() && (skipEscape() || text.charAt(at) != quote)) {
+      string.append(text.charAt(at++));
+    }
+    expect(quote);
+    return string.toString();
+  }
+
+  /** Skips a backslash before a blank or a punctuation mark. Any other stands for itself. */
+  private boolean skipEscape() {
+    boolean isEscape =
+        text.charAt(at) == '\\'
+            && at + 1 < text.length()
+            && (text.charAt(at + 1) == '_' || !isOfName(text.charAt(at + 1)));
+    at += isEscape ? 1 : 0;
+    return isEscape;
+  }
+
+  private static boolean isOfName(char c) {
+    return c >= 0x80 || c == '_' || Character.isLetterOrDigit(c);
+  }
+
+  private void skipBlanks() {
+    while (at < text.length() && text.charAt(at) <= ' ') {
+      at++;
+    }
+  }
+
+  private boolean accept(char c) {
+    skipBlanks();
+    boolean isNext = at < text.length() && text.charAt(at) == c;
+    at += isNext ? 1 : 0;
+    return isNext;
+  }
+
+  private void expect(char c) {
+    if (!accept(c)) {
+      throw syntaxError();
+    }
+  }
+
+  private CommandError syntaxError() {
+    String near = text.substring(at, Math.min(text.length(), at + 20));
+    return new CommandError("Syntax error at offset " + at + " near '" + near + "'");
+  }
+}

@@ -1,0 +1,140 @@
+package io.hydrion.module.search.aggregate;
+
+import static io.hydrion.module.search.aggregate.Datum.None.MISSING;
+import static io.hydrion.module.search.aggregate.Datum.None.NULL;
+
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Varint;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The rows of a source as bytes, for other nodes. A row is its values, one after the other. Each
+ * begins with a varint: its kind in the lowest three bits, and above them the length of its text,
+ * its number of items, or the number itself if that is a small integer.
+ */
+public final class RowCodec {
+  private static final int KIND_BITS = 3;
+  private static final int NONE = 0;
+  private static final int INTEGER = 1;
+  private static final int DOUBLE = 2;
+  private static final int TEXT = 3;
+  private static final int ITEMS = 4;
+  private static final int MATCHES = 5;
+  private static final int DEPTH_MAX = 8;
+
+  private RowCodec() {}
+
+  /** The bytes of a row, which are fewer than its {@link Datum#heapBytes(List)}. */
+  public static byte[] encode(Datum[] row) {
+    long length = 0;
+    for (Datum value : row) {
+      length += length(value);
+    }
+    if (length > Integer.MAX_VALUE - 8) {
+      throw new CommandError("ERR a row is larger than 2 GB");
+    }
+    ByteBuffer out = ByteBuffer.allocate((int) length);
+    for (Datum value : row) {
+      write(value, out);
+    }
+    return out.array();
+  }
+
+  private static long header(Datum value) {
+    return switch (value) {
+      case Datum.None none -> NONE | (none == NULL ? 1 : 0) << KIND_BITS;
+      case Datum.Real real -> {
+        long whole = (int) real.value();
+        yield whole >= 0 && whole == real.value() ? INTEGER | whole << KIND_BITS : DOUBLE;
+      }
+      case Datum.Text text -> TEXT | (long) text.bytes().length << KIND_BITS;
+      case Datum.Items list -> ITEMS | (long) list.items().size() << KIND_BITS;
+      case Datum.Matches matches -> MATCHES | (long) matches.json().length << KIND_BITS;
+    };
+  }
+
+  private static long length(Datum value) {
+    long header = header(value);
+    return Varint.size(header)
+        + switch (value) {
+          case Datum.None none -> 0L;
+          case Datum.Real real -> header == DOUBLE ? Double.BYTES : 0L;
+          case Datum.Text text -> text.bytes().length;
+          case Datum.Items list -> list.items().stream().mapToLong(RowCodec::length).sum();
+          case Datum.Matches matches -> matches.json().length + length(matches.first());
+        };
+  }
+
+  private static void write(Datum value, ByteBuffer out) {
+    long header = header(value);
+    out.position(Varint.put(out, out.position(), header));
+    if (header == DOUBLE) {
+      out.putDouble(value.toNumber());
+    } else if (value instanceof Datum.Text text) {
+      out.put(text.bytes());
+    } else if (value instanceof Datum.Items list) {
+      list.items().forEach(item -> write(item, out));
+    } else if (value instanceof Datum.Matches matches) {
+      write(matches.first(), out.put(matches.json()));
+    }
+  }
+
+  /**
+   * Reads a row from a big-endian buffer, and moves past it. Rows may follow one another.
+   *
+   * @param width the number of the plan's loads; a row of none takes no bytes
+   * @throws CommandError when the bytes are not a row, or nest lists more than eight deep
+   */
+  public static Datum[] decode(ByteBuffer in, int width) {
+    try {
+      return read(in, width, 0).toArray(Datum[]::new);
+    } catch (BufferUnderflowException | IndexOutOfBoundsException e) {
+      throw malformed();
+    }
+  }
+
+  private static List<Datum> read(ByteBuffer in, long count, int depth) {
+    if (depth > DEPTH_MAX) {
+      throw malformed();
+    }
+    List<Datum> values = new ArrayList<>();
+    while (values.size() < count) {
+      long header = Varint.get(in, in.position());
+      long size = header >>> KIND_BITS;
+      if (size > Integer.MAX_VALUE || Varint.size(header) > in.remaining()) {
+        throw malformed();
+      }
+      in.position(in.position() + Varint.size(header));
+      values.add(
+          switch ((int) header & (1 << KIND_BITS) - 1) {
+            case NONE -> size == 0 ? MISSING : NULL;
+            case INTEGER -> Datum.of(size);
+            case DOUBLE -> Datum.of(in.getDouble());
+            case TEXT -> new Datum.Text(bytes(in, size));
+            case ITEMS -> new Datum.Items(read(in, size, depth + 1));
+            case MATCHES -> {
+              byte[] json = bytes(in, size);
+              yield new Datum.Matches(read(in, 1, depth + 1).getFirst(), json);
+            }
+            default -> throw malformed();
+          });
+    }
+    return values;
+  }
+
+  private static byte[] bytes(ByteBuffer in, long length) {
+    if (length > in.remaining()) {
+      throw malformed();
+    }
+    byte[] bytes = new byte[(int) length];
+    in.get(bytes);
+    return bytes;
+  }
+
+  private static CommandError malformed() {
+    return new CommandError("ERR malformed row from another node");
+  }
+}
