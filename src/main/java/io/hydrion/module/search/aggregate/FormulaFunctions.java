@@ -93,7 +93,7 @@ final class FormulaFunctions {
       case "timefmt" -> new Definition(1, 2, FormulaFunctions::formatTime);
       case "parsetime" ->
           new Definition(
-              1, 2, call -> TimeFormats.parse(call.text(0, ""), call.text(1, TIME_FORMAT)));
+              1, 2, call -> PosixTimeText.parse(call.text(0, ""), call.text(1, TIME_FORMAT)));
       case "minute" -> ofTime(time -> time.truncatedTo(MINUTES).toEpochSecond(UTC));
       case "hour" -> ofTime(time -> time.truncatedTo(HOURS).toEpochSecond(UTC));
       case "day" -> ofTime(time -> time.truncatedTo(DAYS).toEpochSecond(UTC));
@@ -340,7 +340,7 @@ final class FormulaFunctions {
 
   private static Datum formatTime(Call call) {
     LocalDateTime time = time(call.get(0));
-    Datum text = time == null ? NULL : TimeFormats.format(time, call.text(1, TIME_FORMAT));
+    Datum text = time == null ? NULL : PosixTimeText.format(time, call.text(1, TIME_FORMAT));
     call.context().scratch(text.heapBytes());
     return text;
   }

@@ -9,7 +9,7 @@ import java.time.temporal.IsoFields;
 import java.util.List;
 
 /** POSIX's strftime and strptime, in UTC and the C locale, for up to 1,023 characters. */
-final class TimeFormats {
+final class PosixTimeText {
   private static final int LENGTH_MAX = 1023;
   private static final List<String> DAYS =
       List.of("Sunday Monday Tuesday Wednesday Thursday Friday Saturday".split(" "));
@@ -19,7 +19,7 @@ final class TimeFormats {
               .split(" "));
   private static final List<String> HALVES = List.of("AM", "PM");
 
-  private TimeFormats() {}
+  private PosixTimeText() {}
 
   /** Replaces the conversions that stand for several others, and drops the modifiers E and O. */
   private static String expand(String format) {
