@@ -80,6 +80,7 @@ class ArchitectureTest {
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
           event.command event.tool
+          search.aggregate search.suggest search.service
           """);
 
   /** What every package may use. */
@@ -146,6 +147,8 @@ class ArchitectureTest {
     "store, store config",
     "module.sketch, module.sketch util.algorithm store.object store.arena",
     "module.vectorset, module.vectorset store.object",
+    "module.search.aggregate, module.search.aggregate protocol util.algorithm",
+    "module.search.suggest, module.search.suggest protocol store.object",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })
