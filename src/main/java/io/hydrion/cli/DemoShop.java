@@ -51,6 +51,7 @@ final class DemoShop {
     otherTypes(to);
     sketches(to);
     tables(to);
+    indexes(to);
     for (int i = 0; i < ORDERS; i++) {
       to.post("EVENT.RETAIN", "order-" + (1000 + i), "MAXCOUNT", 100);
     }
@@ -173,6 +174,15 @@ final class DemoShop {
       sales.append(price(product)).append('\n');
     }
     to.post("TABLE.LOAD", "sales", "FORMAT", "CSV", sales);
+  }
+
+  private static void indexes(RespConnection to) throws IOException {
+    String users = "FT.CREATE users PREFIX 1 user: SCHEMA email TEXT country TAG plan TAG";
+    String orders =
+        "FT.CREATE orders ON JSON PREFIX 1 order: SCHEMA $.items[*].name AS item TEXT"
+            + " $.address.city AS city TAG $.paid AS paid TAG $.user AS user NUMERIC";
+    to.post((Object[]) users.split(" ", -1));
+    to.post((Object[]) orders.split(" ", -1));
   }
 
   /** Sends the traffic of a moment. It rises and falls. */

@@ -468,7 +468,7 @@ class ConsoleTest extends ConsoleFixture {
     http.get("/ping", "authorization", "Basic bWFsbG9yeTp4"); // mallory:x
     open("cluster");
     browser.sees("not in a cluster", "No replicas");
-    browser.press("7");
+    browser.press("8");
     browser.sees("client|list", "<b>shop</b>");
     browser.click("Slow commands");
     browser.sees("ECHO " + MARKUP);

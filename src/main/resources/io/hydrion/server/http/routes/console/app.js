@@ -12,12 +12,13 @@ import {Events} from './events.js';
 import {Keys} from './keys.js';
 import {Live} from './live.js';
 import {Overview} from './overview.js';
+import {Search} from './search.js';
 import {Stores} from './stores.js';
 import {Workbench} from './workbench.js';
 
 const VIEWS = [
   ['Overview', Overview], ['Keys', Keys], ['Stores', Stores], ['Cluster', Cluster],
-  ['Workbench', Workbench], ['Events', Events], ['Activity', Activity], ['Live', Live],
+  ['Workbench', Workbench], ['Search', Search], ['Events', Events], ['Activity', Activity], ['Live', Live],
 ].map(([title, View]) => ({title, View, view: title.toLowerCase()}));
 
 const root = document.documentElement;
@@ -27,7 +28,7 @@ function switchTheme() {
   localStorage.setItem('theme', (root.dataset.theme = isDark ? 'light' : 'dark'));
 }
 
-/** 1 to 8 choose a view, and / goes to its main field. */
+/** 1 to 9 choose a view, and / goes to its main field. */
 function shortcut(event) {
   if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select, dialog')) {
     return;

@@ -112,6 +112,7 @@ export const TYPES = {
     edit: (key, [index], value) => ['ARSET', key, index, value],
     remove: (key, [index]) => ['ARDEL', key, index],
   },
+  vectorset: {label: 'vectors'},
   table: {
     page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
     rows: ([columns, types, items], from, count) => ({columns, types, ...ranked(rows => rows)(items, from, count)}),

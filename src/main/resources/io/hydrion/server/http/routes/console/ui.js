@@ -13,6 +13,7 @@ const ICONS = {
   stores: 'M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0',
   cluster: 'M9 3h6v6H9zM3 15h6v6H3zM15 15h6v6h-6zM12 9v3M6 15v-3h12v3',
   workbench: 'M4 6l6 6-6 6M13 18h7',
+  search: 'M3 10.5a7.5 7.5 0 1 0 15 0 7.5 7.5 0 1 0-15 0M16 16l5 5',
   events: 'M13 3L5 14h6l-1 7 8-11h-6z',
   activity: 'M4 6h16M4 12h16M4 18h10',
   live: 'M12 12v.1M8 8a5.6 5.6 0 0 0 0 8M16 8a5.6 5.6 0 0 1 0 8M5 5a10 10 0 0 0 0 14M19 5a10 10 0 0 1 0 14',
@@ -120,6 +121,22 @@ export function Table({columns, rows, empty, max = 500}) {
     ${rows.length > max && html`<footer>The first ${count(max)} of ${count(rows.length)} rows.</footer>`}`;
 }
 
+/** The cursors that have led to the page, and the buttons that change them. */
+export function usePager() {
+  const [trail, setTrail] = useState([0]);
+  const pager = (next, text) => html`
+    <footer>
+      <span>${text}</span>
+      ${(next !== null || trail.length > 1) && html`
+        <div class="tools">
+          Page ${trail.length}
+          <button disabled=${trail.length === 1} onClick=${() => setTrail(trail.slice(0, -1))}>Previous</button>
+          <button disabled=${next === null} onClick=${() => setTrail([...trail, next])}>Next</button>
+        </div>`}
+    </footer>`;
+  return [trail.at(-1), pager];
+}
+
 /** Offered to a user who may not ask which have keys. */
 const DATABASES = Array.from({length: 16}, (_, number) => String(number));
 
@@ -134,7 +151,7 @@ export const useStores = () => useLoad(async ({signal}) => {
 
 export function StorePicker({stores, store}) {
   const options = stores.some(([name]) => name === store) ? stores : [...stores, [store, store || 'default']];
-  return html`<${Select} label="Store" value=${store} options=${options} onChange=${name => go({store: name, key: null})} />`;
+  return html`<${Select} label="Store" value=${store} options=${options} onChange=${name => go({store: name, key: null, index: null, query: null, sort: null})} />`;
 }
 
 /** Chooses the node whose figures a view shows. Outside a cluster it is not there. */

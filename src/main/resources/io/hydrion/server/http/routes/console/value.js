@@ -10,28 +10,13 @@ import {formatted} from './layout.js';
 import {gridColumns} from './results.js';
 import {SKETCHES, SketchValue} from './sketch.js';
 import {change, changeIf, conflict, JSON_TYPE, typeLabel, TYPES} from './types.js';
-import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
+import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table, usePager} from './ui.js';
+import {VectorSetValue} from './vectors.js';
 
 const PAGE_ROWS = 100;
 const CELL_BYTES = 200;
 const SHORT_BYTES = 24; // what any cell has room for
 const PAGE_BYTES = 256 << 10; // also the most that can be edited
-
-/** The cursors that have led to the page, and the buttons that change them. */
-function usePager() {
-  const [trail, setTrail] = useState([0]);
-  const pager = (next, text) => html`
-    <footer>
-      <span>${text}</span>
-      ${(next !== null || trail.length > 1) && html`
-        <div class="tools">
-          Page ${trail.length}
-          <button disabled=${trail.length === 1} onClick=${() => setTrail(trail.slice(0, -1))}>Previous</button>
-          <button disabled=${next === null} onClick=${() => setTrail([...trail, next])}>Next</button>
-        </div>`}
-    </footer>`;
-  return [trail.at(-1), pager];
-}
 
 /** Asks for seconds, or for '' if the key or field shall not expire. */
 const askTtl = (noun, millis, action) => ask({
@@ -125,7 +110,7 @@ function Collection({store, name, type, version, onChange}) {
   <//>`;
 }
 
-const viewerOf = type => ({string: StringValue, [JSON_TYPE]: JsonValue}[type] ?? (type in SKETCHES ? SketchValue : Collection));
+const viewerOf = type => ({string: StringValue, [JSON_TYPE]: JsonValue, vectorset: VectorSetValue}[type] ?? (type in SKETCHES ? SketchValue : Collection));
 
 export function Value({store, name, onChange}) {
   const [version, setVersion] = useState(0);

@@ -1,0 +1,105 @@
+package io.hydrion.console;
+
+import static io.hydrion.console.Browser.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.openqa.selenium.Keys;
+
+/** The console's view of search indexes, and of a vector set. */
+class ConsoleSearchTest extends ConsoleFixture {
+  private void run(String line) {
+    call(line.split(" ", -1));
+  }
+
+  @Test
+  void exampleOfTheEmptyView_makesAnIndex_whoseHitsComeInPages_andLeadToTheirKeys() {
+    run("STORE.CREATE shop");
+    run("SELECT shop");
+    for (int i = 0; i < 45; i++) {
+      String color = i % 2 == 0 ? "sea-green" : "red";
+      call("HSET", "product:" + i, "name", "<b>kettle</b> n" + i, "color", color, "price", "" + i);
+    }
+    run("HSET product:odd price cheap");
+    open("search?store=shop");
+    browser.sees("This store has no index");
+    run(String.valueOf(browser.run("return document.querySelector('.empty code').innerText")));
+    run("FT.SEARCH products *"); // waits for the build
+    browser.click("Read again");
+    browser.sees("45 hits", "<b>kettle</b>", "1 write could not be indexed", "product:odd");
+
+    browser.append("Order", "price ↓");
+    eventually(() -> assertThat(browser.run("return location.hash")).asString().contains("sort="));
+    browser.type("Query", "kettles @color:{sea\\-green}" + Keys.ENTER);
+    browser.sees("23 hits");
+    browser.has("tbody tr", 20);
+    browser.click("Next");
+    browser.has("tbody tr", 3);
+
+    browser.type("Query", "@weight:[1 2]" + Keys.ENTER);
+    browser.sees("Unknown field at offset 0 near weight");
+    browser.type("Query", "teapot" + Keys.ENTER);
+    browser.sees("No hits");
+    run("HSET product:\377 name teapot");
+    browser.click("Run");
+    browser.click("product:\\xff");
+    browser.sees("Rename", "teapot");
+  }
+
+  @Test
+  void fieldsAreListed_vectorsAbbreviated_andADenialIsExplained() {
+    String vector = " VECTOR FLAT 6 DIM 4 DISTANCE_METRIC L2 TYPE ";
+    call("HSET", "h:1", "v", "\0\074\0\300\0\070\0\0", "t", "x");
+    run("JSON.SET j:1 $ {\"v\":[0.12345,2,3,4]}");
+    run("FT.CREATE a PREFIX 1 h: SCHEMA t TEXT NOSTEM SORTABLE v" + vector + "FLOAT16");
+    run("FT.CREATE b ON JSON PREFIX 1 j: SCHEMA $.v AS v" + vector + "FLOAT32");
+    open("search");
+    browser.sees("[1, -2, 0.5, … 1 more]");
+    browser.click("b");
+    browser.sees("[0.123, 2, 3, … 1 more]", "JSON documents j:*");
+    browser.click("Fields");
+    browser.sees("$.v", "data_type FLOAT32 · dim 4");
+    browser.click("a");
+    browser.sees("WEIGHT 1 · ", "NOSTEM", "SORTABLE", "@t:word");
+
+    run("ACL SETUSER reader on >secret +@read ~j:*");
+    browser.click("Log out");
+    browser.logIn("reader", "secret");
+    browser.sees("Your user is not allowed");
+    browser.click("b");
+    browser.sees("$.v");
+  }
+
+  @Test
+  void progressOfABuild_isFollowedToItsEnd() {
+    run("FT.CREATE i SCHEMA t TEXT");
+    run("FT.SEARCH i *");
+    open("keys");
+    browser.sees("No keys");
+    browser.run( // a real build would be over too soon
+        """
+        window.real = fetch;
+        window.fetch = async (...request) => {
+          const response = await real(...request);
+          const text = (await response.text())
+            .replace('+indexing\\r\\n:0', '+indexing\\r\\n:1')
+            .replace('percent_indexed\\r\\n$1\\r\\n1', 'percent_indexed\\r\\n+0.25');
+          return new Response(text, response);
+        };
+        """);
+    browser.click("Search");
+    browser.sees("25% built");
+    browser.run("window.fetch = real");
+    browser.seesNo("25%");
+  }
+
+  @Test
+  void vectorSet_showsItsElements_andTheNearestOfOne() {
+    run("VADD set VALUES 2 1 0 east NOQUANT SETATTR {\"year\":1990}");
+    run("VADD set VALUES 2 0 2 north NOQUANT");
+    open("keys?key=set");
+    browser.sees("f32", "[0, 2]", "{\"year\":1990}");
+    browser.click("east");
+    browser.sees("Nearest to east", "1.000", "0.500");
+  }
+}
