@@ -134,6 +134,7 @@
             <relocation><pattern>org.apache.</pattern><shadedPattern>io.hydrion.shaded.org.apache.</shadedPattern></relocation>
             <relocation><pattern>org.codehaus.</pattern><shadedPattern>io.hydrion.shaded.org.codehaus.</shadedPattern></relocation>
             <relocation><pattern>org.joou.</pattern><shadedPattern>io.hydrion.shaded.org.joou.</shadedPattern></relocation>
+            <relocation><pattern>org.tartarus.</pattern><shadedPattern>io.hydrion.shaded.org.tartarus.</shadedPattern></relocation>
             <relocation><pattern>org.json.</pattern><shadedPattern>io.hydrion.shaded.org.json.</shadedPattern></relocation>
             <relocation>
               <pattern>org.locationtech.</pattern>
@@ -238,6 +239,7 @@
                   <include>com.dynatrace.hash4j:*</include>
                   <include>com.fasterxml.jackson.core:jackson-core</include>
                   <include>com.github.ben-manes.caffeine:*</include>
+                  <include>com.github.rholder:*</include>
                   <include>com.google.flatbuffers:*</include>
                   <include>com.google.re2j:*</include>
                   <include>dev.hardwood:*</include>

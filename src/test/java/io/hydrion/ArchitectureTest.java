@@ -80,7 +80,7 @@ class ArchitectureTest {
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
           event.command event.tool
-          search.aggregate search.suggest search.service
+          search.aggregate search.suggest search.text search.schema search.index search.query search.service
           """);
 
   /** What every package may use. */
@@ -149,6 +149,8 @@ class ArchitectureTest {
     "module.vectorset, module.vectorset store.object",
     "module.search.aggregate, module.search.aggregate protocol util.algorithm",
     "module.search.suggest, module.search.suggest protocol store.object",
+    "module.search, module.search module.json module.vectorset protocol store.object"
+        + " util.algorithm",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })

@@ -68,11 +68,16 @@ public final class FanOut {
   }
 
   /**
-   * What the primaries have replied, in the client's protocol version.
-   *
-   * @param mayRepeatKeys whether a key that was moving may be in two replies; the later is newer
+   * Whether a command of a transaction or script can do without other nodes: this one has all keys,
+   * and the command's locks keep them here.
    */
-  public record Answers(List<byte[]> replies, boolean mayRepeatKeys) {}
+  public static boolean isNeedless(Request request, Cluster cluster) {
+    TopologyView view = cluster.view();
+    return !request.mayBlock()
+        && view.isUp()
+        && view.hasAllSlots()
+        && view.topology().moves().isEmpty();
+  }
 
   /**
    * Asks all primaries, with the client's permissions and in its database. It blocks, so it is for
@@ -81,10 +86,12 @@ public final class FanOut {
    * @param command its words, to which the mark is added
    * @param memory grows by the replies
    * @param check is called while it waits, and may throw to end that
+   * @return their replies, in the client's protocol version. A key of a slot that {@linkplain
+   *     Part#isMoving moves} may be in two; the later is newer.
    * @throws CommandError with CLUSTERDOWN, TRYAGAIN, or the error of a node
    * @throws NoMemoryException when the reservation cannot grow
    */
-  public Answers run(List<byte[]> command, Reservation memory, Runnable check) {
+  public List<byte[]> run(List<byte[]> command, Reservation memory, Runnable check) {
     long until = clock.monotonicMillis() + RETRY_MILLIS_MAX;
     long reserved = memory.bytes();
     while (true) {
@@ -96,7 +103,7 @@ public final class FanOut {
               .distinct()
               .toList();
       if (round.ask(owners(topology), false) && round.ask(targets, true)) {
-        return new Answers(round.replies, !targets.isEmpty());
+        return round.replies;
       } else if (clock.monotonicMillis() > until) {
         throw new CommandError(SlotInterceptor.SLOTS_MOVING);
       }
@@ -206,7 +213,7 @@ public final class FanOut {
     if (epoch != topology.epoch()) {
       throw new CommandError(SlotInterceptor.SLOTS_MOVING);
     }
-    Part part = new Part(cluster, epoch, slots, mark);
+    Part part = new Part(cluster, topology, slots, mark);
     part.confirm();
     return part;
   }
@@ -216,11 +223,13 @@ public final class FanOut {
     private final Cluster cluster;
     private final long epoch;
     private final BitSet slots;
+    private final BitSet moving = new BitSet();
     private final int argc;
 
-    private Part(Cluster cluster, long epoch, BitSet slots, int argc) {
+    private Part(Cluster cluster, Topology topology, BitSet slots, int argc) {
       this.cluster = cluster;
-      this.epoch = epoch;
+      epoch = topology.epoch();
+      topology.moves().keySet().forEach(moving::set);
       this.slots = slots;
       this.argc = argc;
     }
@@ -232,6 +241,11 @@ public final class FanOut {
 
     public boolean contains(int slot) {
       return slots.get(slot);
+    }
+
+    /** Whether a slot is moving key by key, so that two nodes answer for it. */
+    public boolean isMoving(int slot) {
+      return moving.get(slot);
     }
 
     /**

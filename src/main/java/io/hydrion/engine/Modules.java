@@ -4,6 +4,7 @@ import io.hydrion.config.Directive;
 import io.hydrion.module.ServerModule;
 import io.hydrion.module.event.command.EventModule;
 import io.hydrion.module.json.service.JsonModule;
+import io.hydrion.module.search.service.SearchModule;
 import io.hydrion.module.sketch.command.SketchModule;
 import io.hydrion.module.table.service.TableModule;
 import io.hydrion.module.vectorset.command.VectorSetModule;
@@ -14,7 +15,13 @@ import java.util.List;
 /** All modules. This is the only place in the server that names one. */
 public final class Modules implements Directive.Provider {
   public static final List<ServerModule> ALL =
-      List.of(new JsonModule(), new SketchModule(), new VectorSetModule(), new TableModule(), new EventModule());
+      List.of(
+          new JsonModule(),
+          new SketchModule(),
+          new VectorSetModule(),
+          new SearchModule(),
+          new TableModule(),
+          new EventModule());
 
   /** Redis's types of values, and those of some modules. */
   public static ValueTypes types(List<ServerModule> modules) {

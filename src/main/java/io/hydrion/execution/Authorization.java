@@ -6,6 +6,7 @@ import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
 import io.hydrion.util.Bytes;
+import java.util.List;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -99,6 +100,19 @@ public final class Authorization {
     return user == null
         || !user.isLimited()
         || user.mayAccessAnyKey(request.command(), request, request.db().index(), writes);
+  }
+
+  /** The same for all keys that begin with any of some prefixes. */
+  public static boolean mayAccessPrefixes(Request request, List<String> prefixes, boolean writes) {
+    User user = request.session().account();
+    if (user == null || !user.isLimited() || request.isReplaying()) {
+      return true;
+    }
+    int database = request.db().index();
+    return prefixes.stream()
+        .allMatch(
+            prefix ->
+                user.rules().allowPrefix(request.command(), request, database, prefix, writes));
   }
 
   /** Checks again, under a command's locks, what a change of the stores may have made untrue. */

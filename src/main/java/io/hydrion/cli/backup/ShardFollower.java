@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.engine.Modules;
+import io.hydrion.module.search.service.IndexCommands;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -302,11 +303,29 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             write(words[i], "JSON.SET", words[i], words[i + 1], words[i + 2]);
           }
         }
+        case String other
+            when other.contains("ft.") && IndexCommands.idempotentName(other) != null ->
+            changeIndexes(words);
+        case "ft.dictadd", "ft.dictdel", "_ft.dictadd", "_ft.dictdel" -> {} // for spell checking
         default -> {
           int key = Math.min(KEY_IS_SECOND.contains(name) ? 2 : 1, words.length - 1);
           write(words[key], (Object[]) words);
         }
       }
+    }
+  }
+
+  /**
+   * Each shard of a cluster reports the same changes, so they are sent in a form that may repeat.
+   */
+  private void changeIndexes(byte[][] words) throws IOException {
+    if (!isDropped(database)) {
+      router.flush();
+      router.requireDatabase(database);
+      NodeClient client = router.primaries().getFirst(); // it tells the others
+      client.select(database);
+      words[0] = Bytes.of(requireNonNull(IndexCommands.idempotentName(lowerCase(words, 0))));
+      client.call((Object[]) words);
     }
   }
 

@@ -137,7 +137,8 @@ public final class VectorIndex {
         }
       }
       for (int slot : slotsOf(label)) {
-        mark(slot, label, true);
+        Content old = nodes.content(slot);
+        nodes.setContent(slot, new Content(label, old.identity(), old.vector(), null, true));
         removed.add(label);
         size--;
       }
@@ -145,30 +146,21 @@ public final class VectorIndex {
   }
 
   /**
-   * Gives the vectors of a label to a new one, if they are the ones that the new one is to have.
-   * That keeps their places in the graph when a document is rewritten.
+   * Replaces the vectors of a label in one step, so that no query finds it without any. If they are
+   * the same as before, they keep their places in the graph.
    *
-   * @param identities of the new label's vectors, in any order
-   * @return false if they differ; nothing has changed then
+   * @param identities one for each vector; see {@link #add}
    */
-  public boolean relabel(long from, long to, long... identities) {
+  public void replace(long label, long[] identities, List<byte[]> vectors) {
     synchronized (nodes) {
-      int[] slots = slotsOf(from);
-      long[] present =
-          Arrays.stream(slots).mapToLong(slot -> nodes.content(slot).identity()).sorted().toArray();
-      if (!Arrays.equals(present, Arrays.stream(identities).sorted().toArray())) {
-        return false;
+      byte[][] present = vectorsOf(label).stream().sorted(Arrays::compare).toArray(byte[][]::new);
+      if (!Arrays.deepEquals(present, vectors.stream().sorted(Arrays::compare).toArray())) {
+        remove(label);
+        for (int i = 0; i < identities.length; i++) {
+          add(label, identities[i], vectors.get(i));
+        }
       }
-      for (int slot : slots) {
-        mark(slot, to, false);
-      }
-      return true;
     }
-  }
-
-  private void mark(int slot, long label, boolean isRemoved) {
-    Content old = nodes.content(slot);
-    nodes.setContent(slot, new Content(label, old.identity(), old.vector(), null, isRemoved));
   }
 
   private int[] slotsOf(long label) {

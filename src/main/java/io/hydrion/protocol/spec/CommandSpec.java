@@ -162,7 +162,8 @@ public final class CommandSpec {
           "cuckoo",
           "cms",
           "topk",
-          "tdigest");
+          "tdigest",
+          "search");
 
   private void validate() {
     check(arity != 0, "arity 0");

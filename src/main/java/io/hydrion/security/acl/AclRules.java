@@ -233,6 +233,14 @@ public final class AclRules {
         .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments, database) == null);
   }
 
+  /** Whether one selector allows both a command and all keys that begin with a prefix. */
+  public boolean allowPrefix(
+      CommandSpec command, Arguments arguments, int database, String prefix, boolean writes) {
+    return all().stream()
+        .anyMatch(
+            p -> p.allowPrefix(prefix, writes) && p.check(command, arguments, database) == null);
+  }
+
   /** Whether one selector allows both a database and some access to a key. */
   public boolean allowKey(int database, byte[] key) {
     return root.allowsKey(database, key)

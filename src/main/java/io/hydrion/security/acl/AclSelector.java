@@ -321,6 +321,12 @@ final class AclSelector {
     return hasAllKeys || keys.stream().anyMatch(p -> p.allows(access) && p.text().equals("*"));
   }
 
+  /** The same for all keys that begin with a prefix, which has one character per byte. */
+  boolean allowPrefix(String prefix, boolean writes) {
+    int access = writes ? KeyPattern.READ | KeyPattern.WRITE : KeyPattern.READ;
+    return hasAllKeys || keys.stream().anyMatch(p -> p.allows(access) && p.matchesAllAfter(prefix));
+  }
+
   private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {
     boolean isPattern = command.name().equals("psubscribe");
     int end =

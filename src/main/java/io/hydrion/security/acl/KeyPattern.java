@@ -1,6 +1,7 @@
 package io.hydrion.security.acl;
 
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Glob;
 
 /** Keys that a user may read, write, or both. Immutable. */
 final class KeyPattern {
@@ -38,6 +39,18 @@ final class KeyPattern {
 
   boolean allows(int wanted) {
     return (access & wanted) == wanted;
+  }
+
+  /**
+   * Whether it matches every key that begins with a prefix. It does if it matches the prefix, and
+   * its last character is an asterisk that is neither escaped nor within brackets.
+   */
+  boolean matchesAllAfter(String prefix) {
+    return text.endsWith("*")
+        && !text.endsWith("\\*")
+        && !text.contains("\\]")
+        && text.lastIndexOf('[') <= text.lastIndexOf(']')
+        && (text.equals("*") || Glob.matches(bytes, Bytes.of(prefix)));
   }
 
   /** The same keys with more permissions. */

@@ -215,15 +215,16 @@ class VectorIndexTest {
   }
 
   @Test
-  void relabel_keepsTheNodes_onlyOfTheSameVectors() {
+  void replace_keepsTheNodes_onlyOfTheSameVectors() {
     byte[] vector = vector();
-    add(1, vector);
+    add(1, vector());
     drain();
-    assertThat(index.relabel(1, 2, 12345)).isFalse();
-    assertThat(index.relabel(1, 2, identity(1, vector))).isTrue();
+    index.replace(1, new long[] {identity(1, vector)}, List.of(vector));
+    assertThat(index.backlog()).isEqualTo(2);
+    drain();
+    index.replace(1, new long[] {identity(1, vector)}, List.of(vector.clone()));
     assertThat(index.backlog()).isZero();
-    assertThat(index.distance(1, vector)).isNaN();
-    assertThat(index.nearest(vector, 5, 0, null, NO_CHECK)).containsExactly(new Match(2, 0));
+    assertThat(index.nearest(vector, 5, 0, null, NO_CHECK)).containsExactly(new Match(1, 0));
     assertThat(index.bytes()).isLessThan(600);
   }
 

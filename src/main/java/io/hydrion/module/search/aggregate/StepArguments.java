@@ -6,11 +6,11 @@ import io.hydrion.util.text.Printable;
 import java.util.List;
 
 /** A position in the words of a command. Its errors name the keyword that is being parsed. */
-final class StepArguments {
+public final class StepArguments {
   /** The most words that a count may announce, and the most reducers of a GROUPBY. */
   static final int COUNT_MAX = 4096;
 
-  static final String OUT_OF_BOUNDS = "Value is outside acceptable bounds";
+  public static final String OUT_OF_BOUNDS = "Value is outside acceptable bounds";
 
   private static final String NO_ARGUMENT = "Expected an argument, but none provided";
   private static final String NOT_CONVERTIBLE = "Could not convert argument to expected type";
@@ -18,45 +18,45 @@ final class StepArguments {
   private final List<String> words;
   private int at;
 
-  StepArguments(List<String> words, int at) {
+  public StepArguments(List<String> words, int at) {
     this.words = words;
     this.at = at;
   }
 
-  static CommandError bad(String keyword, String reason) {
+  public static CommandError bad(String keyword, String reason) {
     return new CommandError("Bad arguments for " + keyword + ": " + reason);
   }
 
   /** A client's word for an error. */
-  static String quote(String word) {
+  public static String quote(String word) {
     return "`" + Printable.abbreviate(word, 200) + "`";
   }
 
   /** The name of a property, which may have been written with an at sign. */
-  static String property(String word) {
+  public static String property(String word) {
     return word.startsWith("@") ? word.substring(1) : word;
   }
 
-  int position() {
+  public int position() {
     return at;
   }
 
-  boolean hasNext() {
+  public boolean hasNext() {
     return at < words.size();
   }
 
-  boolean isAtInteger() {
+  public boolean isAtInteger() {
     return hasNext() && CNumbers.parseLong(words.get(at)).isPresent();
   }
 
   /** Skips the next word if it is this one, in any case. */
-  boolean accept(String word) {
+  public boolean accept(String word) {
     boolean isNext = hasNext() && words.get(at).equalsIgnoreCase(word);
     at += isNext ? 1 : 0;
     return isNext;
   }
 
-  String next(String keyword) {
+  public String next(String keyword) {
     if (!hasNext()) {
       throw bad(keyword, NO_ARGUMENT);
     }
@@ -64,7 +64,7 @@ final class StepArguments {
   }
 
   /** An integer that is not negative. */
-  long count(String keyword) {
+  public long count(String keyword) {
     long count = CNumbers.parseLong(next(keyword)).orElseThrow(() -> bad(keyword, NOT_CONVERTIBLE));
     if (count < 0) {
       throw bad(keyword, OUT_OF_BOUNDS);
@@ -73,7 +73,7 @@ final class StepArguments {
   }
 
   /** A finite number. */
-  double number(String keyword) {
+  public double number(String keyword) {
     double number = Datum.of(next(keyword)).toNumber();
     if (!Double.isFinite(number)) {
       throw bad(keyword, NOT_CONVERTIBLE);
@@ -82,7 +82,7 @@ final class StepArguments {
   }
 
   /** A count, and a view of that many words. */
-  List<String> counted(String keyword) {
+  public List<String> counted(String keyword) {
     long count = count(keyword);
     if (count > words.size() - at) {
       throw bad(keyword, NO_ARGUMENT);

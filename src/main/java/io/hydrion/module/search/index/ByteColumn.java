@@ -1,5 +1,11 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
 /** An immutable list of byte strings, packed into pages. None crosses the end of a page. */
 public final class ByteColumn {
   private static final int PAGE_BITS = 16;
@@ -42,7 +48,8 @@ public final class ByteColumn {
   }
 
   int compare(int i, ByteColumn other, int j) {
-    return Bytes.compare(page(i), offset(i), length(i), other.page(j), other.offset(j), other.length(j));
+    return Bytes.compare(
+        page(i), offset(i), length(i), other.page(j), other.offset(j), other.length(j));
   }
 
   /** The index of a string in a sorted column; if it is not there, -1 less the place for it. */
@@ -51,7 +58,8 @@ public final class ByteColumn {
     int high = addresses.length - 1;
     while (low <= high) {
       int middle = (low + high) >>> 1;
-      int order = Bytes.compare(page(middle), offset(middle), length(middle), wanted, 0, wanted.length);
+      int order =
+          Bytes.compare(page(middle), offset(middle), length(middle), wanted, 0, wanted.length);
       if (order == 0) {
         return middle;
       } else if (order < 0) {

@@ -1,5 +1,7 @@
 package io.hydrion.module.search.index;
 
+import java.util.Arrays;
+
 /** A growing array of bytes. */
 final class ByteSink {
   private byte[] bytes = new byte[32];

@@ -1,5 +1,8 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.util.Slots;
+
 /** The keys of a segment's documents, which are numbered from 0, and some figures of each. */
 public final class DocumentTable {
   /** What the arrays take for a document, in bytes. */

@@ -1,5 +1,9 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Some documents of an index, with their terms and columns. All of it is immutable, except for the
  * deletions, which the index's monitor guards. Queries see those through a {@link SegmentView}.
@@ -151,7 +155,9 @@ public final class IndexSegment {
   /** The segment as it is now. */
   SegmentView view() {
     NumberColumn expiries = numbers(DocumentAnalysis.EXPIRY_COLUMN);
-    while (expiries != null && expiryRank < expiries.size() && isDeleted(expiries.documentAt(expiryRank))) {
+    while (expiries != null
+        && expiryRank < expiries.size()
+        && isDeleted(expiries.documentAt(expiryRank))) {
       expiryRank++;
     }
     return new SegmentView(this, deletions, liveLength, expiryRank);

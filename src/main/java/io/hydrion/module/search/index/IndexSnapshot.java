@@ -1,5 +1,10 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.module.vectorset.VectorIndex;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
 /**
  * The documents of an index at some moment. Immutable, except that the vectors are the live ones.
  *

@@ -1,8 +1,15 @@
 package io.hydrion.module.search.index;
 
+import it.unimi.dsi.fastutil.doubles.DoubleArrays;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.Arrays;
+import java.util.function.IntPredicate;
+import java.util.stream.DoubleStream;
+import org.jspecify.annotations.Nullable;
+
 /**
- * The numbers that the documents of a segment have in one field, both by document and by value.
- * A document may have none, or several. Immutable.
+ * The numbers that the documents of a segment have in one field, both by document and by value. A
+ * document may have none, or several. Immutable.
  */
 public final class NumberColumn {
   /** In the order of the documents. */

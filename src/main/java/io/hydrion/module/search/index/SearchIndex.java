@@ -1,11 +1,31 @@
 package io.hydrion.module.search.index;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.Heap;
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.DocumentContent;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.vectorset.VectorIndex;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.MurmurHash2;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The documents of one index. Thread-safe, if the callers take turns for each key.
  *
  * <p>A write is seen by every snapshot that is taken after it. It does a little merging itself, and
- * leaves the rest to whoever calls {@link #merge} and {@link #link}. When that falls behind, writers
- * assist.
+ * leaves the rest to whoever calls {@link #merge} and {@link #link}. When that falls behind,
+ * writers assist.
  */
 public final class SearchIndex {
   /** How many documents the buffer collects, and how many bytes. A query may have to seal it. */
@@ -33,13 +53,17 @@ public final class SearchIndex {
   public record History(long added, long failures, String lastError, String lastKey) {}
 
   /** A definition, and the number that goes into the fingerprints of its documents. */
-  private record Schema(IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
+  private record Schema(
+      IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
 
   private final LongConsumer memory;
   private volatile Schema schema;
   private volatile @Nullable IndexSnapshot latest;
   private volatile boolean isClosed;
   private volatile int backlogAllowed = Integer.MAX_VALUE;
+
+  @GuardedBy("this")
+  private long linkSteps;
 
   @GuardedBy("this")
   private final Map<Long, DocumentAnalysis> buffer = new LinkedHashMap<>();
@@ -141,7 +165,8 @@ public final class SearchIndex {
       analyzedBy.vectors.forEach(
           (field, vectors) -> {
             List<byte[]> own = byField.get(field);
-            vectors.replace(label, own.stream().mapToLong(v -> identity(document, v)).toArray(), own);
+            vectors.replace(
+                label, own.stream().mapToLong(v -> identity(document, v)).toArray(), own);
           });
     }
     synchronized (this) {
@@ -244,7 +269,8 @@ public final class SearchIndex {
         seal();
         charge();
       }
-      snapshot = new IndexSnapshot(segments.stream().map(IndexSegment::view).toList(), schema.vectors);
+      snapshot =
+          new IndexSnapshot(segments.stream().map(IndexSegment::view).toList(), schema.vectors);
       latest = snapshot;
     }
     if (seals) {
@@ -406,8 +432,14 @@ public final class SearchIndex {
       hasWorked |= vectors.step();
     }
     synchronized (this) {
+      linkSteps += hasWorked ? 1 : 0;
       charge();
     }
     return hasWorked;
+  }
+
+  /** How often {@link #link} has changed a graph. */
+  public synchronized long linkSteps() {
+    return linkSteps;
   }
 }

@@ -1,5 +1,17 @@
 package io.hydrion.module.search.index;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /** Makes the first segment of some documents. */
 final class SegmentBuilder {
   private static final byte[] PRESENT = {1};
@@ -43,7 +55,10 @@ final class SegmentBuilder {
 
   /** Writes a term's occurrences, each given as document, field and position. */
   private static void writeList(
-      IntArrayList occurrences, Postings.Writer out, DocumentTable table, IndexDefinition definition) {
+      IntArrayList occurrences,
+      Postings.Writer out,
+      DocumentTable table,
+      IndexDefinition definition) {
     float frequency = 0;
     for (int i = 0; i < occurrences.size(); i += 3) {
       int document = occurrences.getInt(i);
@@ -80,7 +95,10 @@ final class SegmentBuilder {
     }
     ByteColumn.Builder builder = new ByteColumn.Builder();
     for (DocumentAnalysis document : documents) {
-      builder.add(document.sortKey(column) instanceof byte[] key ? Bytes.concat(PRESENT, key) : Bytes.EMPTY);
+      builder.add(
+          document.sortKey(column) instanceof byte[] key
+              ? Bytes.concat(PRESENT, key)
+              : Bytes.EMPTY);
     }
     return builder.build();
   }

@@ -1,5 +1,9 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.util.Bytes;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The merge of adjacent segments into one without their deleted documents. {@link #choose} and
  * {@link #catchUp} need the index's monitor; {@link #run} needs none.
@@ -131,14 +135,16 @@ final class SegmentMerge {
   }
 
   private void mergeTerms(ByteColumn.Builder terms, Postings.Writer lists) {
-    ByteColumn[] dictionaries = sources().stream().map(IndexSegment::terms).toArray(ByteColumn[]::new);
+    ByteColumn[] dictionaries =
+        sources().stream().map(IndexSegment::terms).toArray(ByteColumn[]::new);
     int[] next = new int[dictionaries.length];
     while (true) {
       int least = -1;
       long withLeast = 0; // a bit for each source
       for (int i = 0; i < next.length; i++) {
         if (next[i] < dictionaries[i].size()) {
-          int order = least < 0 ? -1 : dictionaries[i].compare(next[i], dictionaries[least], next[least]);
+          int order =
+              least < 0 ? -1 : dictionaries[i].compare(next[i], dictionaries[least], next[least]);
           least = order < 0 ? i : least;
           withLeast = order > 0 ? withLeast : (order < 0 ? 0 : withLeast) | 1L << i;
         }
@@ -179,7 +185,8 @@ final class SegmentMerge {
 
   /** Repeats in the result the deletions that were made during {@link #run}. */
   void catchUp(IndexSegment result) {
-    if (sources.stream().anyMatch(view -> view.size() - view.deletions() > view.segment().liveCount())) {
+    if (sources.stream()
+        .anyMatch(view -> view.size() - view.deletions() > view.segment().liveCount())) {
       forEachKept(
           (from, document, number) -> {
             if (from.isDeleted(document)) {

@@ -1,5 +1,8 @@
 package io.hydrion.module.search.index;
 
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import java.util.List;
+
 /**
  * A segment at some moment.
  *

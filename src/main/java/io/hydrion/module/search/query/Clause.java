@@ -1,9 +1,23 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.algorithm.geo.GeoHash;
+import it.unimi.dsi.fastutil.longs.LongSet;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /** A part of a query. Where it has {@code fields}, those are numbers of TEXT fields; null: any. */
 public sealed interface Clause {
   /** Finds all documents, or none. */
-  enum Constant implements Clause { ALL, NOTHING }
+  enum Constant implements Clause {
+    ALL,
+    NOTHING
+  }
 
   /** A term of the dictionary; see {@link IndexTerms}. */
   record Term(String term, @Nullable BitSet fields) implements Clause {}
@@ -52,7 +66,8 @@ public sealed interface Clause {
   }
 
   /** The places within a distance of one. */
-  record Circle(IndexField field, double longitude, double latitude, double meters) implements Clause {
+  record Circle(IndexField field, double longitude, double latitude, double meters)
+      implements Clause {
     private static final Map<String, Double> METERS =
         Map.of("m", 1.0, "km", 1000.0, "mi", 1609.34, "ft", 0.3048);
 
@@ -68,7 +83,8 @@ public sealed interface Clause {
       Double unit = METERS.get(words.get(3).toLowerCase(Locale.ROOT));
       if (unit == null) {
         throw new CommandError("Invalid GeoFilter unit");
-      } else if (Double.isNaN(longitude + latitude) || !GeoHash.isValidPosition(longitude, latitude)) {
+      } else if (Double.isNaN(longitude + latitude)
+          || !GeoHash.isValidPosition(longitude, latitude)) {
         throw new CommandError("Invalid GeoFilter lat/lon");
       } else if (!(radius > 0)) {
         throw new CommandError("Invalid GeoFilter radius");

@@ -1,5 +1,29 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.index.ByteColumn;
+import io.hydrion.module.search.index.DocumentTable;
+import io.hydrion.module.search.index.IndexSegment;
+import io.hydrion.module.search.index.IndexSnapshot;
+import io.hydrion.module.search.index.NumberColumn;
+import io.hydrion.module.search.index.Postings;
+import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.geo.GeoShape;
+import it.unimi.dsi.fastutil.longs.LongIterator;
+import it.unimi.dsi.fastutil.longs.LongSet;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
 /** Looks the terms of clauses up in a snapshot, and makes their matchers for each segment. */
 final class ClauseCompiler {
   /** A clause that is ready to run. */
@@ -23,7 +47,10 @@ final class ClauseCompiler {
   private final double averageLength;
 
   ClauseCompiler(
-      IndexSnapshot snapshot, IndexDefinition definition, QueryOptions options, QueryWork work,
+      IndexSnapshot snapshot,
+      IndexDefinition definition,
+      QueryOptions options,
+      QueryWork work,
       Function<VectorQuery, LongSet> vectorsWithin) {
     this.definition = definition;
     this.options = options;
@@ -42,19 +69,25 @@ final class ClauseCompiler {
   Source compile(Clause clause, boolean needsPositions) {
     work.spend(views.size());
     return switch (clause) {
-      case Clause.Constant constant -> constant == Clause.Constant.ALL ? this::all : segment -> null;
+      case Clause.Constant constant ->
+          constant == Clause.Constant.ALL ? this::all : segment -> null;
       case Clause.Term term -> term(Bytes.of(term.term()), term.fields());
       case Clause.Expansion expansion -> expansion(expansion, needsPositions);
-      case Clause.And and -> and(and, compile(and.clauses(), needsPositions || and.needsPositions()));
+      case Clause.And and ->
+          and(and, compile(and.clauses(), needsPositions || and.needsPositions()));
       case Clause.Or or -> or(compile(or.clauses(), needsPositions));
       case Clause.Not not -> not(compile(not.clause(), false));
-      case Clause.Maybe maybe -> or(List.of(compile(maybe.clause(), needsPositions), not(segment -> null)));
+      case Clause.Maybe maybe ->
+          or(List.of(compile(maybe.clause(), needsPositions), not(segment -> null)));
       case Clause.Boost boost -> {
         Source inner = compile(boost.clause(), needsPositions);
-        yield segment -> inner.open(segment) instanceof ClauseMatcher found ? found.times(boost.weight()) : null;
+        yield segment ->
+            inner.open(segment) instanceof ClauseMatcher found ? found.times(boost.weight()) : null;
       }
-      case Clause.Range range -> numbers(range.field(), (column, size) -> range(range, column, size));
-      case Clause.Circle circle -> numbers(circle.field(), (column, size) -> circle(circle, column, size));
+      case Clause.Range range ->
+          numbers(range.field(), (column, size) -> range(range, column, size));
+      case Clause.Circle circle ->
+          numbers(circle.field(), (column, size) -> circle(circle, column, size));
       case Clause.Labels keys -> labels(keys.labels());
       case Clause.Within within -> labels(vectorsWithin.apply(within.query()));
     };
@@ -70,7 +103,10 @@ final class ClauseCompiler {
   private ClauseMatcher all(int segment) {
     DocumentTable table = views.get(segment).segment().documents();
     return ClauseMatcher.scan(
-        table.size(), document -> true, document -> options.scorer.weigh(1, table, document, averageLength), work);
+        table.size(),
+        document -> true,
+        document -> options.scorer.weigh(1, table, document, averageLength),
+        work);
   }
 
   Source and(Clause.And clause, List<Source> sources) {
@@ -132,7 +168,8 @@ final class ClauseCompiler {
           in.postings(places[segment]),
           fields,
           definition,
-          (document, frequency) -> idf * options.scorer.weigh(frequency, in.documents(), document, averageLength),
+          (document, frequency) ->
+              idf * options.scorer.weigh(frequency, in.documents(), document, averageLength),
           work);
     };
   }
@@ -153,7 +190,9 @@ final class ClauseCompiler {
   private Source expansion(Clause.Expansion clause, boolean needsPositions) {
     TermPattern pattern = clause.pattern();
     Set<String> terms = new TreeSet<>();
-    for (int i = 0; i < views.size() && terms.size() <= options.expansionsMax && pattern.isText(); i++) {
+    for (int i = 0;
+        i < views.size() && terms.size() <= options.expansionsMax && pattern.isText();
+        i++) {
       ByteColumn dictionary = views.get(i).segment().terms();
       forEachTerm(
           pattern,
@@ -176,7 +215,8 @@ final class ClauseCompiler {
           pattern,
           in.terms(),
           term -> {
-            ClauseMatcher having = new TermMatcher(in.postings(term), clause.fields(), definition, (d, f) -> 0, work);
+            ClauseMatcher having =
+                new TermMatcher(in.postings(term), clause.fields(), definition, (d, f) -> 0, work);
             while (having.seek(having.document + 1) != ClauseMatcher.END) {
               found.set(having.document);
             }
@@ -189,7 +229,8 @@ final class ClauseCompiler {
   /** Passes on the index of each matching term, as long as more are wanted. */
   private void forEachTerm(TermPattern pattern, ByteColumn terms, IntPredicate wantsMore) {
     for (int i = terms.ceiling(pattern.start()); terms.startsWith(i, pattern.start()); i++) {
-      if (pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work) && !wantsMore.test(i)) {
+      if (pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work)
+          && !wantsMore.test(i)) {
         return;
       }
     }
@@ -218,10 +259,12 @@ final class ClauseCompiler {
     };
   }
 
-  private Source numbers(IndexField field, BiFunction<NumberColumn, Integer, ClauseMatcher> matcher) {
+  private Source numbers(
+      IndexField field, BiFunction<NumberColumn, Integer, ClauseMatcher> matcher) {
     return segment ->
         !field.has(IndexField.Flag.NOINDEX)
-                && views.get(segment).segment().numbers(field.column()) instanceof NumberColumn column
+                && views.get(segment).segment().numbers(field.column())
+                    instanceof NumberColumn column
             ? matcher.apply(column, views.get(segment).size())
             : null;
   }
@@ -235,7 +278,10 @@ final class ClauseCompiler {
       double least = column.valueAt(from);
       double greatest = column.valueAt(to - 1);
       return ClauseMatcher.scan(
-          size, document -> column.first(document) >= least && column.first(document) <= greatest, document -> 0, work);
+          size,
+          document -> column.first(document) >= least && column.first(document) <= greatest,
+          document -> 0,
+          work);
     }
     work.spend(40 + Math.max(0, to - from) / 2);
     BitSet found = newSet(size);

@@ -1,5 +1,11 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.index.Postings;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.BitSet;
+import java.util.function.IntPredicate;
+import java.util.function.IntToDoubleFunction;
+
 /** A cursor over the documents of one segment that a clause finds, deleted ones too. */
 abstract class ClauseMatcher {
   static final int END = Postings.END;
@@ -55,7 +61,8 @@ abstract class ClauseMatcher {
   }
 
   /** The documents that pass a test, of so many. It is asked in ascending order. */
-  static ClauseMatcher scan(int size, IntPredicate test, IntToDoubleFunction scores, QueryWork work) {
+  static ClauseMatcher scan(
+      int size, IntPredicate test, IntToDoubleFunction scores, QueryWork work) {
     return new ClauseMatcher(size) {
       @Override
       int advance(int target) {

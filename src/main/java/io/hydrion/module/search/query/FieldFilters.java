@@ -1,8 +1,21 @@
 package io.hydrion.module.search.query;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.module.search.query.Clause.Bound;
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
+import io.hydrion.module.search.schema.IndexTerms;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.protocol.CommandError;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the clauses of a query that are about tags, numbers, places and vectors. */
 final class FieldFilters {
@@ -21,7 +34,8 @@ final class FieldFilters {
    * @param counter is called for each tag
    * @param vectorQueries gets those that are read
    */
-  FieldFilters(QueryText in, QueryOptions options, Runnable counter, List<VectorQuery> vectorQueries) {
+  FieldFilters(
+      QueryText in, QueryOptions options, Runnable counter, List<VectorQuery> vectorQueries) {
     this.in = in;
     this.options = options;
     this.counter = counter;
@@ -50,7 +64,9 @@ final class FieldFilters {
       words.add(in.argument());
     }
     if (words.size() == 4) {
-      return field.apply(Type.GEO) instanceof IndexField geo ? Clause.Circle.of(geo, words) : Clause.Constant.NOTHING;
+      return field.apply(Type.GEO) instanceof IndexField geo
+          ? Clause.Circle.of(geo, words)
+          : Clause.Constant.NOTHING;
     } else if (words.size() == 2 && SHAPES.contains(words.getFirst().toUpperCase(Locale.ROOT))) {
       throw new CommandError("GEOSHAPE queries are not supported");
     } else if (words.size() != 2 && (words.size() != 1 || words.getFirst().startsWith("("))) {
@@ -138,10 +154,13 @@ final class FieldFilters {
   }
 
   static TermPattern.Kind affix(boolean isPrefix, boolean isSuffix) {
-    return !isSuffix ? TermPattern.Kind.PREFIX : isPrefix ? TermPattern.Kind.INFIX : TermPattern.Kind.SUFFIX;
+    return !isSuffix
+        ? TermPattern.Kind.PREFIX
+        : isPrefix ? TermPattern.Kind.INFIX : TermPattern.Kind.SUFFIX;
   }
 
-  Clause pattern(TermPattern.Kind kind, String space, String text, int distance, @Nullable BitSet fields) {
+  Clause pattern(
+      TermPattern.Kind kind, String space, String text, int distance, @Nullable BitSet fields) {
     boolean isAffix = kind != TermPattern.Kind.WILDCARD && kind != TermPattern.Kind.FUZZY;
     if (text.length() > TermPattern.LENGTH_MAX) {
       throw new CommandError("A pattern may have at most " + TermPattern.LENGTH_MAX + " bytes");
@@ -152,6 +171,7 @@ final class FieldFilters {
   }
 
   static CommandError emptyNotIndexed() {
-    return new CommandError("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+    return new CommandError(
+        "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
   }
 }

@@ -1,5 +1,11 @@
 package io.hydrion.module.search.query;
 
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+
 /** The documents that all of some matchers find, with their words near enough to each other. */
 final class IntersectionMatcher extends ClauseMatcher {
   private final List<ClauseMatcher> parts;
@@ -64,7 +70,10 @@ final class IntersectionMatcher extends ClauseMatcher {
     return count;
   }
 
-  /** Slides a window with one position of each list through the document. */
+  /**
+   * Slides a window with one position of each list through the document. As in Redis, one word may
+   * stand for two parts.
+   */
   private boolean isNear() {
     int count = readPositions();
     int[] next = new int[count];
@@ -75,7 +84,7 @@ final class IntersectionMatcher extends ClauseMatcher {
       int greatest = -1;
       for (int i = 0; i < count; i++) {
         IntArrayList list = positions.get(i);
-        while (clause.isInOrder() && next[i] < list.size() && list.getInt(next[i]) <= greatest) {
+        while (clause.isInOrder() && next[i] < list.size() && list.getInt(next[i]) < greatest) {
           next[i]++;
         }
         if (next[i] == list.size()) {

@@ -1,5 +1,13 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexTerms;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
 /** Writes a query as the tree that FT.EXPLAIN shows. */
 public final class QueryExplainer {
   private final IndexDefinition definition;
@@ -29,26 +37,41 @@ public final class QueryExplainer {
 
   private void write(Clause clause) {
     switch (clause) {
-      case Clause.Constant constant -> line(constant == Clause.Constant.ALL ? "<WILDCARD>" : "<empty>");
-      case Clause.Term term -> line(names(term.fields()) + IndexTerms.describe(term.term(), definition));
+      case Clause.Constant constant ->
+          line(constant == Clause.Constant.ALL ? "<WILDCARD>" : "<empty>");
+      case Clause.Term term ->
+          line(names(term.fields()) + IndexTerms.describe(term.term(), definition));
       case Clause.Expansion any -> line(names(any.fields()) + any.pattern().describe(definition));
       case Clause.And and -> write(and);
       case Clause.Or or -> group("UNION", or.clauses(), "");
       case Clause.Not not -> group("NOT", List.of(not.clause()), "");
       case Clause.Maybe maybe -> group("OPTIONAL", List.of(maybe.clause()), "");
       case Clause.Boost boost ->
-          group("INTERSECT", List.of(boost.clause()), " => { $weight: " + number(boost.weight()) + "; }");
+          group(
+              "INTERSECT",
+              List.of(boost.clause()),
+              " => { $weight: " + number(boost.weight()) + "; }");
       case Clause.Range range ->
-          line("NUMERIC {%s %s @%s %s %s}".formatted(
-                  number(range.min().value()), range.min().isExcluded() ? "<" : "<=",
-                  range.field().name(),
-                  range.max().isExcluded() ? "<" : "<=", number(range.max().value())));
+          line(
+              "NUMERIC {%s %s @%s %s %s}"
+                  .formatted(
+                      number(range.min().value()),
+                      range.min().isExcluded() ? "<" : "<=",
+                      range.field().name(),
+                      range.max().isExcluded() ? "<" : "<=",
+                      number(range.max().value())));
       case Clause.Circle circle ->
-          line("GEO %s:{%s,%s --> %s m}".formatted(
-                  circle.field().name(), number(circle.longitude()), number(circle.latitude()), number(circle.meters())));
+          line(
+              "GEO %s:{%s,%s --> %s m}"
+                  .formatted(
+                      circle.field().name(),
+                      number(circle.longitude()),
+                      number(circle.latitude()),
+                      number(circle.meters())));
       case Clause.Labels keys -> line("IDS {" + keys.labels().size() + " keys}");
       case Clause.Within within ->
-          line("VECTOR {Vectors that are within %s distance radius in vector index associated with field @%s}"
+          line(
+              "VECTOR {Vectors that are within %s distance radius in vector index associated with field @%s}"
                   .formatted(number(within.query().radius), within.query().field.name()));
     }
   }
@@ -64,13 +87,17 @@ public final class QueryExplainer {
   }
 
   private static String number(double value) {
-    return Double.isFinite(value) ? String.format(Locale.ROOT, "%f", value) : value > 0 ? "inf" : "-inf";
+    return Double.isFinite(value)
+        ? String.format(Locale.ROOT, "%f", value)
+        : value > 0 ? "inf" : "-inf";
   }
 
   private String names(@Nullable BitSet fields) {
     return fields == null
         ? ""
-        : fields.stream().mapToObj(i -> definition.fields().get(i).name()).collect(Collectors.joining("|", "@", ":"));
+        : fields.stream()
+            .mapToObj(i -> definition.fields().get(i).name())
+            .collect(Collectors.joining("|", "@", ":"));
   }
 
   private void group(String name, List<Clause> parts, String after) {

@@ -1,5 +1,15 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.text.StemLanguage;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.text.CNumbers;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /** The options of a command that decide what its query means, and how matches are scored. */
 public final class QueryOptions {
   /** No limit on the distance between words. */
@@ -89,11 +99,16 @@ public final class QueryOptions {
    *
    * @throws CommandError if there is none
    */
-  public String parameter(String name) {
+  String parameter(String name) {
     if (parameters.get(name) instanceof String value) {
       return value;
     }
     throw new CommandError("No such parameter " + StepArguments.quote(name));
+  }
+
+  /** The value of the parameter that a word names with a dollar sign; else the word itself. */
+  public String resolve(String word) {
+    return word.startsWith("$") ? parameters.getOrDefault(word.substring(1), word) : word;
   }
 
   public int dialect() {

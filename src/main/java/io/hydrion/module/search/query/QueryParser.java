@@ -1,8 +1,29 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.query.Clause.Constant;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
+import io.hydrion.module.search.schema.IndexTerms;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.text.Printable;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a query by recursive descent. From dialect 2 on, the grammar is
@@ -43,7 +64,8 @@ public final class QueryParser {
   private int depth;
   private int clauses;
 
-  private QueryParser(String text, IndexDefinition definition, QueryOptions options, QueryWork work) {
+  private QueryParser(
+      String text, IndexDefinition definition, QueryOptions options, QueryWork work) {
     this.definition = definition;
     this.options = options;
     this.work = work;
@@ -54,7 +76,9 @@ public final class QueryParser {
       unstemmed.set(field.number(), field.has(Flag.NOSTEM));
     }
     if (options.inFields instanceof List<String> names && !names.isEmpty()) {
-      fields = numbers(names.stream().flatMap(name -> Stream.ofNullable(definition.field(name))).toList());
+      fields =
+          numbers(
+              names.stream().flatMap(name -> Stream.ofNullable(definition.field(name))).toList());
     }
   }
 
@@ -112,7 +136,8 @@ public final class QueryParser {
     in.expect("KNN");
     String k = in.argument();
     in.expect("@");
-    VectorQuery query = filters.vector(require(in.offset() - 1, in.until(" \t\r\n$]"), Type.VECTOR));
+    VectorQuery query =
+        filters.vector(require(in.offset() - 1, in.until(" \t\r\n$]"), Type.VECTOR));
     query.set("K", k);
     query.name = "__" + query.field.name() + "_score";
     while (!in.accept("]")) {
@@ -144,14 +169,17 @@ public final class QueryParser {
     return new Clause.And(parts, options.slop, options.isInOrder);
   }
 
-  private static @Nullable Clause join(List<@Nullable Clause> parts, Function<List<Clause>, Clause> joiner) {
+  private static @Nullable Clause join(
+      List<@Nullable Clause> parts, Function<List<Clause>, Clause> joiner) {
     List<Clause> present = new ArrayList<>(parts.size());
     for (Clause part : parts) {
       if (part != null) {
         present.add(part);
       }
     }
-    return present.isEmpty() ? null : present.size() == 1 ? present.getFirst() : joiner.apply(present);
+    return present.isEmpty()
+        ? null
+        : present.size() == 1 ? present.getFirst() : joiner.apply(present);
   }
 
   private @Nullable Clause unary() {
@@ -202,11 +230,17 @@ public final class QueryParser {
         case "weight" -> weight = number(name, value, 0);
         case "slop" -> {
           int slop = QueryOptions.slop(number(name, value, -1));
-          clause = clause instanceof Clause.And and ? new Clause.And(and.clauses(), slop, and.isInOrder()) : clause;
+          clause =
+              clause instanceof Clause.And and
+                  ? new Clause.And(and.clauses(), slop, and.isInOrder())
+                  : clause;
         }
         case "inorder" -> {
           boolean isInOrder = truth(name, value);
-          clause = clause instanceof Clause.And and ? new Clause.And(and.clauses(), and.slop(), isInOrder) : clause;
+          clause =
+              clause instanceof Clause.And and
+                  ? new Clause.And(and.clauses(), and.slop(), isInOrder)
+                  : clause;
         }
         case "phonetic" -> {
           if (truth(name, value)) {
@@ -241,7 +275,8 @@ public final class QueryParser {
   }
 
   private static CommandError invalid(String name, String value) {
-    return new CommandError("Invalid value (%s) for `%s`".formatted(Printable.abbreviate(value, 100), name));
+    return new CommandError(
+        "Invalid value (%s) for `%s`".formatted(Printable.abbreviate(value, 100), name));
   }
 
   // ---- atoms
@@ -334,7 +369,8 @@ public final class QueryParser {
 
   private Clause emptyText() {
     BitSet within = fields;
-    if (within != null && within.stream().noneMatch(i -> definition.fields().get(i).has(Flag.INDEXEMPTY))) {
+    if (within != null
+        && within.stream().noneMatch(i -> definition.fields().get(i).has(Flag.INDEXEMPTY))) {
       throw FieldFilters.emptyNotIndexed();
     }
     return new Clause.Term(IndexTerms.word(""), within);
@@ -361,7 +397,17 @@ public final class QueryParser {
     }
     String word = in.word();
     in.expect("%".repeat(distance));
-    return words(TermPattern.Kind.FUZZY, word, distance);
+    // Going from a word to its stem counts as one edit.
+    Clause stems =
+        distance == 1
+            ? new Clause.Term(IndexTerms.stem(TextTokenizer.fold(word)), fields)
+            : filters.pattern(
+                TermPattern.Kind.FUZZY,
+                IndexTerms.STEMS,
+                TextTokenizer.fold(word),
+                distance - 1,
+                fields);
+    return new Clause.Or(List.of(words(TermPattern.Kind.FUZZY, word, distance), stems));
   }
 
   private Clause words(TermPattern.Kind kind, String text, int distance) {
@@ -374,7 +420,8 @@ public final class QueryParser {
     in.expect(")");
     if (!field.has(Flag.INDEXMISSING)) {
       throw new CommandError(
-          "'ismissing' requires field '%s' to be defined with 'INDEXMISSING'".formatted(field.name()));
+          "'ismissing' requires field '%s' to be defined with 'INDEXMISSING'"
+              .formatted(field.name()));
     }
     return new Clause.Term(IndexTerms.missing(field), null);
   }
@@ -397,9 +444,15 @@ public final class QueryParser {
     in.expect(":");
     if (names.size() == 1 && (in.peek() == '{' || in.peek() == '[')) {
       return filters.parse(type -> find(offset, names.getFirst(), type));
+    } else if (!isLegacy && hasOwnField()) {
+      throw in.syntaxError();
     }
     BitSet outer = fields;
-    BitSet named = numbers(names.stream().flatMap(name -> Stream.ofNullable(find(offset, name, Type.TEXT))).toList());
+    BitSet named =
+        numbers(
+            names.stream()
+                .flatMap(name -> Stream.ofNullable(find(offset, name, Type.TEXT)))
+                .toList());
     if (outer != null) {
       named.and(outer);
     }
@@ -443,7 +496,9 @@ public final class QueryParser {
     if (!isLegacy) {
       return require(offset, name, type);
     }
-    return definition.field(name) instanceof IndexField field && field.type() == type ? field : null;
+    return definition.field(name) instanceof IndexField field && field.type() == type
+        ? field
+        : null;
   }
 
   private IndexField require(int offset, String name, @Nullable Type type) {

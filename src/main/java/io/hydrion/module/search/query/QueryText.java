@@ -1,5 +1,9 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.text.Printable;
+
 /** A position in the text of a query, and the ways to read its smallest parts. */
 final class QueryText {
   /** What {@link #peek} gives at the end; no byte has this value. */
@@ -174,9 +178,10 @@ final class QueryText {
     boolean isNegated = peek() == '-' && peek(1) == '$' && acceptHere("-");
     if (acceptHere("$") || acceptHere("+$")) {
       String value = parameter();
-      return before + (!isNegated ? value : value.startsWith("-") ? value.substring(1) : "-" + value);
+      return before
+          + (!isNegated ? value : value.startsWith("-") ? value.substring(1) : "-" + value);
     }
-    String plain = until(" \t\r\n,;()[]{}|");
+    String plain = until(" \t\r\n,;=()[]{}|");
     if (plain.isEmpty()) {
       throw syntaxError();
     }

@@ -1,5 +1,9 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.memory.Reservation;
+import io.hydrion.module.search.aggregate.AggregateBudget;
+import java.util.function.LongConsumer;
+
 /** Counts the time and the memory of a query. Time is in units of about ten nanoseconds. */
 public final class QueryWork implements AggregateBudget, AutoCloseable {
   private static final int UNITS_PER_REPORT = 8192;

@@ -1,5 +1,11 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.index.DocumentTable;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.text.Printable;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
 /**
  * How relevant a document is. BM25STD is Okapi BM25 with k1 = 1.2 and b = 0.75 (Robertson and
  * Zaragoza, "The Probabilistic Relevance Framework", 2009). Only words count, not tags or numbers.
@@ -35,7 +41,8 @@ public enum Scorer {
   /** The inverse document frequency of a term that some of all documents have. */
   double idf(double having, long all) {
     return switch (this) {
-      case BM25STD, BM25STD_NORM, BM25STD_TANH -> Math.log(1 + (all - having + 0.5) / (having + 0.5));
+      case BM25STD, BM25STD_NORM, BM25STD_TANH ->
+          Math.log(1 + (all - having + 0.5) / (having + 0.5));
       case BM25, TFIDF, TFIDF_DOCNORM -> Math.getExponent(1 + (all + 1) / Math.max(1, having));
       case DISMAX, DOCSCORE, HAMMING -> 1;
     };

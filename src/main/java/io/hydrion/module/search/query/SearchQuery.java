@@ -1,5 +1,17 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexTerms;
+import io.hydrion.module.search.text.StemLanguage;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A whole query.
  *
@@ -12,7 +24,9 @@ public record SearchQuery(Clause filter, @Nullable VectorQuery nearest, List<Vec
     return more.isEmpty()
         ? this
         : new SearchQuery(
-            new Clause.And(Stream.concat(Stream.of(filter), more.stream()).toList()), nearest, yields);
+            new Clause.And(Stream.concat(Stream.of(filter), more.stream()).toList()),
+            nearest,
+            yields);
   }
 
   public List<String> yieldNames() {

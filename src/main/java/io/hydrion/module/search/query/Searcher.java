@@ -1,5 +1,27 @@
 package io.hydrion.module.search.query;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.index.DocumentTable;
+import io.hydrion.module.search.index.IndexSegment;
+import io.hydrion.module.search.index.IndexSnapshot;
+import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.vectorset.LabelFilter;
+import io.hydrion.module.vectorset.VectorIndex;
+import it.unimi.dsi.fastutil.longs.Long2LongOpenHashMap;
+import it.unimi.dsi.fastutil.longs.LongSet;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
 /** Runs a query on a snapshot. */
 public final class Searcher {
   /** About how many vectors are compared between two reports of a vector index. */
@@ -28,7 +50,11 @@ public final class Searcher {
 
   /** Looks up the query's terms, and the vectors within its ranges. */
   public Searcher(
-      IndexSnapshot snapshot, IndexDefinition definition, SearchQuery query, QueryOptions options, QueryWork work) {
+      IndexSnapshot snapshot,
+      IndexDefinition definition,
+      SearchQuery query,
+      QueryOptions options,
+      QueryWork work) {
     this.snapshot = snapshot;
     this.definition = definition;
     this.query = query;
@@ -59,11 +85,16 @@ public final class Searcher {
 
   private LongSet nearest(VectorQuery nearest, Scope scope) {
     BiFunction<@Nullable LabelFilter, Runnable, List<VectorIndex.Match>> search =
-        (among, check) -> vectors(nearest).nearest(nearest.vector, nearest.k, nearest.ef, among, check);
+        (among, check) ->
+            vectors(nearest).nearest(nearest.vector, nearest.k, nearest.ef, among, check);
     // Mostly the nearest of all vectors are in the snapshot and in scope, and need no filter.
     if (query.filter() == Clause.Constant.ALL && snapshot.count() > 1) {
       LongSet found = run(nearest, null, search);
-      if (found.longStream().allMatch(label -> locate(label, (segment, document) -> scope.includes(table(segment), document)))) {
+      if (found
+          .longStream()
+          .allMatch(
+              label ->
+                  locate(label, (segment, document) -> scope.includes(table(segment), document)))) {
         return found;
       }
     }
@@ -76,7 +107,10 @@ public final class Searcher {
             ? null
             : new Allowed(new Matches(compiler.compile(Clause.Constant.ALL, false), Scope.ALL));
     return run(
-        range, only, (among, check) -> vectors(range).within(range.vector, (float) range.radius, range.epsilon, among, check));
+        range,
+        only,
+        (among, check) ->
+            vectors(range).within(range.vector, (float) range.radius, range.epsilon, among, check));
   }
 
   private VectorIndex vectors(VectorQuery of) {
@@ -177,7 +211,8 @@ public final class Searcher {
       while (true) {
         while (matcher != null && matcher.seek(matcher.document + 1) != ClauseMatcher.END) {
           work.spend(1);
-          if (requireNonNull(view).isLive(matcher.document) && scope.includes(segment().documents(), matcher.document)) {
+          if (requireNonNull(view).isLive(matcher.document)
+              && scope.includes(segment().documents(), matcher.document)) {
             return true;
           }
         }
@@ -210,7 +245,9 @@ public final class Searcher {
       work.spend(1);
       return switch (options.scorer) {
         case DOCSCORE -> own;
-        case HAMMING -> Scorer.hamming(segment().sortKey(DocumentAnalysis.PAYLOAD_COLUMN, at.document), options.payload);
+        case HAMMING ->
+            Scorer.hamming(
+                segment().sortKey(DocumentAnalysis.PAYLOAD_COLUMN, at.document), options.payload);
         case DISMAX -> at.score();
         case BM25STD, BM25STD_NORM -> own * at.score();
         case BM25STD_TANH -> Math.tanh(own * at.score() / options.tanhFactor);

@@ -1,5 +1,11 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.index.Postings;
+import io.hydrion.module.search.schema.IndexDefinition;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.BitSet;
+import org.jspecify.annotations.Nullable;
+
 /** The documents that have a term, in any field or in one of some. */
 final class TermMatcher extends ClauseMatcher {
   /** The score of a document that has the term so often, counted with the weights of its fields. */
@@ -13,7 +19,12 @@ final class TermMatcher extends ClauseMatcher {
   private final Weigher weigher;
   private final QueryWork work;
 
-  TermMatcher(Postings postings, @Nullable BitSet fields, IndexDefinition definition, Weigher weigher, QueryWork work) {
+  TermMatcher(
+      Postings postings,
+      @Nullable BitSet fields,
+      IndexDefinition definition,
+      Weigher weigher,
+      QueryWork work) {
     super(postings.count());
     this.postings = postings;
     this.fields = fields;

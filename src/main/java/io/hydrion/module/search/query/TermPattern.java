@@ -1,5 +1,11 @@
 package io.hydrion.module.search.query;
 
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexTerms;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.Arrays;
+
 /** A pattern for words, or for the tags of a field. Used by one thread at a time. */
 public final class TermPattern {
   /** How the text of a pattern is meant. */
@@ -57,7 +63,9 @@ public final class TermPattern {
     }
     pattern = parts.toIntArray();
     int fixed = kind == Kind.PREFIX ? text.length() : 0;
-    while (kind == Kind.WILDCARD && fixed < text.length() && "*?\\".indexOf(text.charAt(fixed)) < 0) {
+    while (kind == Kind.WILDCARD
+        && fixed < text.length()
+        && "*?\\".indexOf(text.charAt(fixed)) < 0) {
       fixed++;
     }
     start = Bytes.of(space + text.substring(0, fixed));
@@ -78,7 +86,8 @@ public final class TermPattern {
       return false;
     } else if (kind == Kind.PREFIX) {
       return true;
-    } else if (kind == Kind.FUZZY && length - space.length() > 4L * (pattern.length + distanceMax)) {
+    } else if (kind == Kind.FUZZY
+        && length - space.length() > 4L * (pattern.length + distanceMax)) {
       return false;
     }
     decode(term, offset + space.length(), offset + length);

@@ -1,5 +1,9 @@
 package io.hydrion.module.search.query;
 
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /** The documents that any of some matchers finds. */
 final class UnionMatcher extends ClauseMatcher {
   /** A binary heap by current document. */

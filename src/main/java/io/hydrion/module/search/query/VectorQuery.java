@@ -1,5 +1,15 @@
 package io.hydrion.module.search.query;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.Locale;
+
 /** A search near a vector: for the k nearest, or for all within a radius. */
 public final class VectorQuery {
   final IndexField field;
@@ -51,7 +61,8 @@ public final class VectorQuery {
       case "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO" -> {}
       default ->
           throw new CommandError(
-              "Error parsing vector similarity parameters: Invalid option " + StepArguments.quote(option));
+              "Error parsing vector similarity parameters: Invalid option "
+                  + StepArguments.quote(option));
     }
   }
 

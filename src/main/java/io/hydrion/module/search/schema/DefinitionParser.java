@@ -1,8 +1,28 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.aggregate.StepArguments;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
 import io.hydrion.module.search.schema.IndexField.VectorOptions;
+import io.hydrion.module.search.text.StemLanguage;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.module.vectorset.VectorMetric;
+import io.hydrion.module.vectorset.VectorSpace;
+import io.hydrion.module.vectorset.VectorType;
+import io.hydrion.protocol.CommandError;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the commands that define an index. */
 final class DefinitionParser {
@@ -198,7 +218,8 @@ final class DefinitionParser {
           "Bad arguments for vector similarity algorithm: only FLAT and HNSW are supported");
     }
     String what = "vector similarity " + (hasGraph ? "HNSW" : "FLAT") + " index";
-    StepArguments in = new StepArguments(outer.counted("vector similarity number of parameters"), 0);
+    StepArguments in =
+        new StepArguments(outer.counted("vector similarity number of parameters"), 0);
     Map<String, Integer> numbers = new HashMap<>();
     VectorType type = null;
     VectorMetric metric = null;

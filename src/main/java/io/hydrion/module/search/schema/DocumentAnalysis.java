@@ -1,7 +1,26 @@
 package io.hydrion.module.search.schema;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.search.aggregate.AggregateBudget;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.Formula;
 import io.hydrion.module.search.schema.IndexField.Flag;
 import io.hydrion.module.search.schema.IndexField.Type;
+import io.hydrion.module.search.text.StemLanguage;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.module.vectorset.VectorSpace;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import io.hydrion.util.algorithm.geo.GeoHash;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What an index keeps of one document. {@link #read} copies the values and takes their fingerprint.
@@ -81,7 +100,8 @@ public final class DocumentAnalysis {
     DocumentAnalysis document = new DocumentAnalysis(definition, key);
     document.take(key.length);
     document.mix(version);
-    if (definition.options().filter() instanceof Formula filter && !document.passes(filter, content)) {
+    if (definition.options().filter() instanceof Formula filter
+        && !document.passes(filter, content)) {
       return null;
     }
     for (IndexField field : definition.fields()) {
@@ -201,7 +221,8 @@ public final class DocumentAnalysis {
       for (Datum value : values.get(field.number())) {
         flatten(value, field.type() == Type.VECTOR, all);
       }
-      vectors.add(field.vector() == null ? List.of() : all.stream().map(v -> vector(field, v)).toList());
+      vectors.add(
+          field.vector() == null ? List.of() : all.stream().map(v -> vector(field, v)).toList());
       switch (field.type()) {
         case TEXT -> all.forEach(value -> addWords(field, text(field, value)));
         case TAG -> all.forEach(value -> addTags(field, text(field, value)));
@@ -221,7 +242,9 @@ public final class DocumentAnalysis {
   /** Adds the items of an array, or else the value; nulls are left out. A vector is one value. */
   private static void flatten(Datum value, boolean isVector, List<Datum> to) {
     if (value instanceof Datum.Items list
-        && (!isVector || list.items().isEmpty() || list.items().getFirst() instanceof Datum.Items)) {
+        && (!isVector
+            || list.items().isEmpty()
+            || list.items().getFirst() instanceof Datum.Items)) {
       list.items().stream().filter(item -> item != Datum.None.NULL).forEach(to::add);
     } else if (value != Datum.None.NULL) {
       to.add(value);
@@ -264,7 +287,8 @@ public final class DocumentAnalysis {
       position++;
       length += (float) field.weight();
       addTerm(IndexTerms.word(word), field.number());
-      String stem = field.has(Flag.NOSTEM) || word.length() < STEMMED_MIN ? word : language.stem(word);
+      String stem =
+          field.has(Flag.NOSTEM) || word.length() < STEMMED_MIN ? word : language.stem(word);
       if (!stem.equals(word)) {
         addTerm(IndexTerms.stem(stem), field.number());
       }
@@ -293,7 +317,8 @@ public final class DocumentAnalysis {
       Datum value = all.get(i);
       if (field.type() == Type.GEO) {
         column[i] = (double) place(field, text(field, value));
-      } else if (!value.isNumeric() || (definition.options().isJson() && value instanceof Datum.Text)) {
+      } else if (!value.isNumeric()
+          || (definition.options().isJson() && value instanceof Datum.Text)) {
         throw invalid(field, "it is not a number");
       } else {
         column[i] = value.toNumber() + 0.0; // -0 is 0

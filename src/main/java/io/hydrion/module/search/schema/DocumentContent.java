@@ -1,5 +1,9 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.search.aggregate.Datum;
+import java.util.List;
+import java.util.function.LongConsumer;
+
 /**
  * The value of a key, a hash or a JSON document, while the key is locked. Before it copies
  * anything, it tells {@code memory} how many bytes, which may throw.

@@ -1,5 +1,13 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.json.JsonException;
+import io.hydrion.module.json.path.JsonPath;
+import io.hydrion.protocol.CommandError;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /** The options, the schema and the synonyms of an index. Immutable and thread-safe. */
 public final class IndexDefinition {
   private final IndexOptions options;
@@ -9,7 +17,8 @@ public final class IndexDefinition {
   private final Map<String, JsonPath> paths = new HashMap<>();
   private final float[] weights;
 
-  IndexDefinition(IndexOptions options, List<IndexField> fields, Map<String, List<String>> synonyms) {
+  IndexDefinition(
+      IndexOptions options, List<IndexField> fields, Map<String, List<String>> synonyms) {
     this.options = options;
     this.fields = fields;
     this.synonyms = synonyms;

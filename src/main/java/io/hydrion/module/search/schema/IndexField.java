@@ -1,5 +1,10 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.module.vectorset.VectorSpace;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
 /**
  * An attribute of an index's schema.
  *
@@ -21,11 +26,24 @@ public record IndexField(
     @Nullable VectorOptions vector) {
 
   /** What its values are. */
-  public enum Type { TEXT, TAG, NUMERIC, GEO, VECTOR }
+  public enum Type {
+    TEXT,
+    TAG,
+    NUMERIC,
+    GEO,
+    VECTOR
+  }
 
   /** Its options without an argument, in the order of FT.INFO. */
   public enum Flag {
-    CASESENSITIVE, SORTABLE, UNF, NOSTEM, NOINDEX, WITHSUFFIXTRIE, INDEXEMPTY, INDEXMISSING
+    CASESENSITIVE,
+    SORTABLE,
+    UNF,
+    NOSTEM,
+    NOINDEX,
+    WITHSUFFIXTRIE,
+    INDEXEMPTY,
+    INDEXMISSING
   }
 
   /**
@@ -34,7 +52,12 @@ public record IndexField(
    * @param hasGraph true for HNSW, which the other numbers are for; false for FLAT
    */
   public record VectorOptions(
-      VectorSpace space, boolean hasGraph, int m, int efConstruction, int efRuntime, double epsilon) {}
+      VectorSpace space,
+      boolean hasGraph,
+      int m,
+      int efConstruction,
+      int efRuntime,
+      double epsilon) {}
 
   public boolean has(Flag flag) {
     return flags.contains(flag);

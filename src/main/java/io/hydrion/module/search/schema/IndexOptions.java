@@ -1,5 +1,12 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.search.aggregate.Formula;
+import io.hydrion.module.search.text.StemLanguage;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
 /**
  * What FT.CREATE says before SCHEMA. A name of a field is empty if there is none.
  *
@@ -28,7 +35,14 @@ public record IndexOptions(
           "these", "they", "this", "to", "was", "will", "with");
 
   /** The options without an argument. Those that save Redis memory change no posting here. */
-  public enum Flag { NOFREQS, NOFIELDS, NOOFFSETS, NOHL, MAXTEXTFIELDS, SKIPINITIALSCAN }
+  public enum Flag {
+    NOFREQS,
+    NOFIELDS,
+    NOOFFSETS,
+    NOHL,
+    MAXTEXTFIELDS,
+    SKIPINITIALSCAN
+  }
 
   /** Whether a key begins with one of the prefixes. */
   public boolean covers(ByteBuffer bytes, int offset, int length) {

@@ -1,13 +1,13 @@
 package io.hydrion.module.search.schema;
 
-/**
- * The names of terms. All kinds share one dictionary, where a term's first byte tells its kind.
- */
+/** The names of terms. All kinds share one dictionary, where a term's first byte tells its kind. */
 public final class IndexTerms {
   /** What precedes a word of any TEXT field. */
   public static final String WORDS = "w";
 
-  private static final String STEMS = "+";
+  /** What precedes a stem. */
+  public static final String STEMS = "+";
+
   private static final String SYNONYMS = "~";
   private static final String TAGS = "t";
   private static final String MISSING = "m";

@@ -1,5 +1,21 @@
 package io.hydrion.module.search.schema;
 
+import io.hydrion.module.json.Json;
+import io.hydrion.module.json.JsonBudget;
+import io.hydrion.module.json.JsonCursor;
+import io.hydrion.module.json.JsonException;
+import io.hydrion.module.json.JsonKind;
+import io.hydrion.module.json.JsonNumbers;
+import io.hydrion.module.json.JsonStrings;
+import io.hydrion.module.json.path.JsonPath;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.protocol.CommandError;
+import java.io.ByteArrayOutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+
 /** A JSON document as the content of a key. */
 public record JsonContent(Json document, long expiresAt, IndexDefinition definition)
     implements DocumentContent {

@@ -1,4 +1,13 @@
-/** Connects search to a server: its commands, and what it reads from Redis's snapshots. */
+/**
+ * Connects search to a server; it begins at {@link io.hydrion.module.search.service.SearchModule}.
+ *
+ * <p>Commands that define an index only change the server's catalog. {@code Indexes} follows that,
+ * and the stream of key changes, and keeps a {@code LiveIndex} for each entry. The thread {@code
+ * hydrion-search} builds, merges and links them. {@code QueryRunner} decides on which thread, and
+ * on which nodes of a cluster, a query runs.
+ *
+ * <p>Locks are taken in this order: a shard's, the catalog's, that of {@code Indexes}, an index's.
+ */
 @NullMarked
 package io.hydrion.module.search.service;
 

@@ -1,5 +1,12 @@
 package io.hydrion.module.search.text;
 
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.LongConsumer;
+import java.util.function.Predicate;
+
 /** Marks the words of a query in a text, and cuts out the passages that have them. */
 public final class Highlighter {
   /** A passage's length is given in words, and measured in bytes. */
@@ -57,7 +64,8 @@ public final class Highlighter {
   public String summarize(Summary summary) {
     int reach = (int) Math.min(text.length(), summary.words / 2L * BYTES_PER_WORD);
     if (starts.isEmpty()) {
-      long length = Math.min((long) summary.passages * summary.words, text.length()) * BYTES_PER_WORD;
+      long length =
+          Math.min((long) summary.passages * summary.words, text.length()) * BYTES_PER_WORD;
       return length >= text.length() ? text : text.substring(0, cutAfter(0, (int) length));
     }
     List<Passage> passages = new ArrayList<>();
@@ -111,7 +119,8 @@ public final class Highlighter {
   }
 
   private void write(int from, Passage passage, int to, String separator) {
-    long tagBytes = (long) (passage.end - passage.first) * (tags.open.length() + tags.close.length());
+    long tagBytes =
+        (long) (passage.end - passage.first) * (tags.open.length() + tags.close.length());
     memory.accept(3 * (tagBytes + to - from + separator.length())); // the buffer, and two copies
     int at = from;
     for (int i = passage.first; i < passage.end; i++) {

@@ -1,5 +1,12 @@
 package io.hydrion.module.search.text;
 
+import io.hydrion.protocol.CommandError;
+import it.unimi.dsi.fastutil.HashCommon;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.tartarus.snowball.SnowballStemmer;
 import org.tartarus.snowball.ext.danishStemmer;
 import org.tartarus.snowball.ext.dutchStemmer;
 import org.tartarus.snowball.ext.englishStemmer;
@@ -18,8 +25,21 @@ import org.tartarus.snowball.ext.turkishStemmer;
 
 /** The languages that have a Snowball stemmer (snowballstem.org). Thread-safe. */
 public enum StemLanguage {
-  DANISH, DUTCH, ENGLISH, FINNISH, FRENCH, GERMAN, HUNGARIAN, ITALIAN, NORWEGIAN, PORTUGUESE,
-  ROMANIAN, RUSSIAN, SPANISH, SWEDISH, TURKISH;
+  DANISH,
+  DUTCH,
+  ENGLISH,
+  FINNISH,
+  FRENCH,
+  GERMAN,
+  HUNGARIAN,
+  ITALIAN,
+  NORWEGIAN,
+  PORTUGUESE,
+  ROMANIAN,
+  RUSSIAN,
+  SPANISH,
+  SWEDISH,
+  TURKISH;
 
   /** A longer word is its own stem. In bytes. */
   private static final int WORD_MAX = 48;

@@ -1,5 +1,10 @@
 package io.hydrion.module.search.text;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.util.Bytes;
+import java.util.Locale;
+
 /**
  * The words of a text, one after the other. Blanks and all punctuation but the underscore separate
  * them, unless a backslash precedes.

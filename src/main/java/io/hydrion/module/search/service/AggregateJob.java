@@ -1,0 +1,142 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.aggregate.AggregatePlan;
+import io.hydrion.module.search.aggregate.AggregatePlan.Load;
+import io.hydrion.module.search.aggregate.AggregateRun;
+import io.hydrion.module.search.aggregate.AggregateSteps;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.query.QueryOptions;
+import io.hydrion.module.search.query.QueryParser;
+import io.hydrion.module.search.query.SearchQuery;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** FT.AGGREGATE. The steps run on the node that was asked, over the rows of all shards. */
+final class AggregateJob implements QueryJob {
+  /** More rows than any memory holds. */
+  private static final long ALL = Integer.MAX_VALUE;
+
+  private static final long CURSOR_COUNT = 1000;
+
+  private final QueryCall call;
+  private final QueryOptions options;
+  private final AggregatePlan plan;
+  private final List<Load> loads;
+  private final Retrieval retrieval;
+  private boolean hasCursor;
+  private long cursorCount = CURSOR_COUNT;
+  private long idleMillisMax;
+
+  /**
+   * Parses a query and its steps.
+   *
+   * @param at the position of the query among the call's words
+   */
+  AggregateJob(QueryCall call, int at) {
+    this.call = call;
+    options = call.newOptions(1);
+    idleMillisMax = call.settings().get(SearchModule.CURSOR_MAX_IDLE);
+    AggregateSteps steps = new AggregateSteps();
+    boolean addsScores = false;
+    for (StepArguments in = new StepArguments(call.words, at + 1); in.hasNext(); ) {
+      if (in.accept("ADDSCORES")) {
+        addsScores = true;
+      } else if (in.accept("WITHCURSOR")) {
+        parseCursor(in);
+      } else if (!in.accept("WITHOUTCOUNT") && !options.parse(in) && !call.parseTimeout(in)) {
+        in = step(steps, call, in);
+      }
+    }
+    SearchQuery query = QueryParser.parse(call.words.get(at), call.definition, options, call.work);
+    List<String> yields = new ArrayList<>(addsScores ? List.of(AggregateSteps.SCORE) : List.of());
+    yields.addAll(query.yieldNames());
+    plan = steps.plan(name -> attribute(call.definition, name), yields);
+    loads = plan.loads();
+    retrieval =
+        new Retrieval(
+            call, query, options, ResultOrder.of(query, ResultOrder.ANY), loads, addsScores);
+  }
+
+  /** Reads a step, which must follow, and returns the words after it. */
+  static StepArguments step(AggregateSteps steps, QueryCall call, StepArguments in) {
+    int end = steps.parse(call.words, in.position());
+    if (end == in.position()) {
+      throw SearchJob.unknownArgument(call.words.get(end), end);
+    }
+    call.words.subList(in.position(), end).forEach(word -> call.work.spend(10L + word.length()));
+    return new StepArguments(call.words, end);
+  }
+
+  private void parseCursor(StepArguments in) {
+    hasCursor = true;
+    while (true) {
+      if (in.accept("COUNT")) {
+        cursorCount = in.count("COUNT");
+        cursorCount = cursorCount == 0 ? CURSOR_COUNT : cursorCount;
+      } else if (in.accept("MAXIDLE")) {
+        long wanted = in.count("MAXIDLE");
+        idleMillisMax = wanted == 0 ? idleMillisMax : Math.min(wanted, idleMillisMax);
+      } else {
+        return;
+      }
+    }
+  }
+
+  static AggregatePlan.@Nullable Attribute attribute(IndexDefinition definition, String name) {
+    return definition.field(name) instanceof IndexField field
+        ? new AggregatePlan.Attribute(
+            field.type() == IndexField.Type.NUMERIC,
+            field.has(IndexField.Flag.SORTABLE),
+            field.isFolded(),
+            (char) 0)
+        : null;
+  }
+
+  @Override
+  public List<String> defaults() {
+    return List.of("DIALECT", Integer.toString(options.dialect()));
+  }
+
+  @Override
+  public List<Datum[]> part() {
+    return retrieval.part(0, ALL).addTo(new ArrayList<>());
+  }
+
+  @Override
+  public Reply whole() {
+    return retrieval.canStream() ? run(retrieval.stream(hasCursor)) : finish(List.of(part()));
+  }
+
+  @Override
+  public Reply finish(List<List<Datum[]>> parts) {
+    Iterator<Datum[]> rows = retrieval.merge(parts, 0, 0, ALL).rows().iterator();
+    return run(() -> rows.hasNext() ? rows.next() : null);
+  }
+
+  private Reply run(RowSource matches) {
+    RowSource values = () -> matches.next() instanceof Datum[] row ? values(row) : null;
+    AggregateRun run = plan.start(values, call.work, call.random());
+    if (hasCursor) {
+      return new SearchCursors.Cursor(call, run, idleMillisMax).read(cursorCount);
+    }
+    return run.read(Long.MAX_VALUE)::writeTo;
+  }
+
+  private Datum[] values(Datum[] row) {
+    Datum[] values = Arrays.copyOfRange(row, ResultPage.VALUES, row.length);
+    for (int i = 0; i < values.length; i++) {
+      if (loads.get(i).kind() == Load.Kind.YIELD
+          && loads.get(i).name().equals(AggregateSteps.SCORE)) {
+        values[i] = row[ResultPage.SCORE];
+      }
+    }
+    return values;
+  }
+}

@@ -1,0 +1,123 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.json.service.JsonValue;
+import io.hydrion.module.search.index.IndexSnapshot;
+import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.util.Bytes;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Deletes the documents of an index that is being dropped, a few at a time, so that other commands
+ * run in between. The index stays in the catalog until the last one has gone: nobody can create it
+ * anew meanwhile, and after a crash the command can be repeated.
+ */
+final class DocumentRemoval {
+  /** What queries get meanwhile. */
+  static final String UNDER_WAY = "ERR The index is being dropped";
+
+  private static final int KEYS_PER_ROUND = 256;
+  private static final long PAUSE_NANOS = 100_000;
+
+  private final Indexes indexes;
+  private final Indexes.Registration registration;
+  private final boolean isJson;
+  private final Deque<SegmentView> segments;
+  private final CommandHandler drop;
+  private int document;
+  private int rounds;
+
+  private DocumentRemoval(
+      Indexes indexes,
+      Indexes.Registration registration,
+      LiveIndex live,
+      IndexSnapshot snapshot,
+      CommandHandler drop) {
+    this.indexes = indexes;
+    this.registration = registration;
+    this.drop = drop;
+    isJson = live.definition().options().isJson();
+    segments = new ArrayDeque<>(snapshot.segments());
+  }
+
+  /**
+   * Begins, under the locks of all shards.
+   *
+   * @param live an index that has been built
+   * @param drop removes it from the catalog, and replies
+   */
+  static void start(
+      Request request, RespWriter out, Indexes indexes, LiveIndex live, CommandHandler drop) {
+    IndexSnapshot snapshot = live.index().snapshot();
+    Indexes.Registration suspended = indexes.suspend(live, UNDER_WAY, Long.MAX_VALUE);
+    if (suspended == null) {
+      throw IndexCatalog.noSuchIndex(live.name());
+    }
+    DocumentRemoval removal = new DocumentRemoval(indexes, suspended, live, snapshot, drop);
+    try {
+      removal.round(request, out);
+    } finally {
+      removal.reopenIfStoppedAfter(0);
+    }
+  }
+
+  private void round(Request request, RespWriter out) {
+    if (!indexes.has(registration)) {
+      throw new CommandError(
+          "ERR The index has been changed while its documents were being deleted");
+    }
+    request.logOnlyNamed();
+    for (long left = request.mayBlock() ? KEYS_PER_ROUND : Long.MAX_VALUE;
+        left > 0 && !segments.isEmpty();
+        left--) {
+      SegmentView view = segments.getFirst();
+      if (view.isLive(document)) {
+        delete(request, view.segment().documents().keys().copy(document));
+      }
+      if (++document == view.size()) {
+        segments.removeFirst();
+        document = 0;
+      }
+    }
+    if (segments.isEmpty()) {
+      Effects unused =
+          request.effect(2).word("FT.DROPINDEX").bytes(Bytes.of(registration.entry().name()));
+      drop.handle(request, out);
+    } else {
+      int next = ++rounds;
+      request
+          .suspension()
+          .awaitToWrite(
+              () -> LockSupport.parkNanos(PAUSE_NANOS),
+              this::round,
+              () -> reopenIfStoppedAfter(next));
+    }
+  }
+
+  private void delete(Request request, byte[] key) {
+    Entry entry = new Entry().key(key, 0, key.length, request.keyspace().seed());
+    if (request.db().write(entry)
+        && entry.typeName().equals(isJson ? JsonValue.TYPE.name() : "hash")) {
+      if (request.isLogged() && !request.worker().effects().tryReserve(key.length + 64L)) {
+        throw NoMemoryException.forWork(key.length);
+      }
+      request.db().delete(entry, "del");
+      Effects unused = request.effect(2).word("DEL").bytes(key);
+    }
+  }
+
+  /** A round that has failed, or has been refused, leaves an index with the other documents. */
+  private void reopenIfStoppedAfter(int round) {
+    if (rounds == round) {
+      indexes.reopen(registration::equals);
+    }
+  }
+}

@@ -1,0 +1,226 @@
+package io.hydrion.module.search.service;
+
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.SAVE;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.config.Settings;
+import io.hydrion.memory.Heap;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.vectorset.VectorIndex;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.algorithm.MurmurHash2;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.Printable;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * The files with the links of HNSW graphs, which spare a restart the work of finding them. They are
+ * only hints: one that is old, damaged or missing costs time, but no answer. Thread-safe.
+ */
+final class GraphFiles {
+  static final String DIRECTORY = "search-graphs";
+
+  private static final Logger LOG = LogManager.getLogger(GraphFiles.class);
+
+  /** Between snapshots, a graph is saved once a twentieth has changed, and so many vectors. */
+  private static final int CHANGES_MIN = 1000;
+
+  private static final int CHANGED_SHARE = 20;
+  private static final long INTERVAL_MILLIS = 10_000;
+  private static final int BUFFER_BYTES = 64 * 1024;
+
+  private final ModuleContext context;
+  private final Settings settings;
+  private final Disk disk;
+  private final Supplier<List<LiveIndex>> indexes;
+
+  @GuardedBy("this")
+  private long checkedMillis;
+
+  @GuardedBy("this")
+  private boolean isClosed;
+
+  GraphFiles(ModuleContext context, Supplier<List<LiveIndex>> indexes) {
+    this.context = context;
+    this.indexes = indexes;
+    settings = context.server().settings();
+    disk = context.server().disk();
+    checkedMillis = context.server().clock().monotonicMillis();
+    context.onSave(() -> trySave(live -> 1));
+    context.onPurge(this::purge);
+  }
+
+  /** Gives the saved links to the graphs of an index that has got all its keys. */
+  void adopt(LiveIndex live) {
+    graphs(live)
+        .forEach(
+            (file, graph) -> {
+              try {
+                if (graph.size() > 0 && disk.exists(file)) {
+                  adopt(live, file, graph);
+                }
+              } catch (IOException e) {
+                LOG.warn("Cannot read {}, so its graph is built anew: {}", file, e.getMessage());
+              }
+            });
+  }
+
+  private void adopt(LiveIndex live, Path file, VectorIndex graph) throws IOException {
+    try (Disk.Input in = disk.open(file)) {
+      int linked = Heap.fits(3 * in.size()) ? graph.adoptGraph(stream(in)) : 0;
+      LOG.info(
+          "The index {} has taken the links of {} of {} vectors from {}",
+          Printable.line(live.name()),
+          linked,
+          graph.size(),
+          file);
+    }
+  }
+
+  private Map<Path, VectorIndex> graphs(LiveIndex live) {
+    Map<Path, VectorIndex> graphs = new HashMap<>();
+    for (IndexField field : live.definition().fields()) {
+      if (field.vector() instanceof IndexField.VectorOptions options
+          && options.hasGraph()
+          && live.index().vectors().get(field.number()) instanceof VectorIndex graph) {
+        byte[] name = Bytes.of(live.name());
+        long hash = MurmurHash2.hash64(ByteBuffer.wrap(name), 0, name.length, 0);
+        String file = "%d-%016x-%d.graph".formatted(live.database(), hash, field.number());
+        graphs.put(settings.resolve(DIRECTORY).resolve(file), graph);
+      }
+    }
+    return graphs;
+  }
+
+  private boolean persists() {
+    return settings.get(APPENDONLY) || !settings.get(SAVE).isEmpty();
+  }
+
+  /** Saves the graphs that have changed much, unless it has looked for those a short while ago. */
+  synchronized void saveIfDue() {
+    long now = context.server().clock().monotonicMillis();
+    if (now - checkedMillis >= INTERVAL_MILLIS && persists()) {
+      checkedMillis = now;
+      trySave(
+          live ->
+              Math.max(
+                  CHANGES_MIN,
+                  graphs(live).values().stream().mapToLong(VectorIndex::size).sum()
+                      / CHANGED_SHARE));
+    }
+  }
+
+  /** Saves the graphs that have changed at all, if the server keeps its keys, and then no more. */
+  synchronized void close() {
+    if (persists()) {
+      trySave(live -> 1);
+    }
+    isClosed = true;
+  }
+
+  private void trySave(ToLongFunction<LiveIndex> changesMin) {
+    try {
+      save(changesMin);
+    } catch (IOException e) {
+      LOG.warn(
+          "Cannot save the graphs of the indexes, so a restart may be slow: {}", e.getMessage());
+    }
+  }
+
+  /** A file has hashes of keys and vectors, which may have been deleted since. */
+  private synchronized void purge() throws IOException {
+    deleteAllBut(Set.of());
+    if (persists()) {
+      save(live -> 0);
+    }
+  }
+
+  private synchronized void save(ToLongFunction<LiveIndex> changesMin) throws IOException {
+    if (isClosed || context.isLoading()) {
+      return;
+    }
+    Set<Path> wanted = new HashSet<>();
+    for (LiveIndex live : indexes.get()) {
+      Map<Path, VectorIndex> graphs = graphs(live);
+      wanted.addAll(graphs.keySet());
+      long steps = live.index().linkSteps();
+      if (live.upkeep.hasReadGraphs
+          && steps - live.upkeep.savedSteps >= changesMin.applyAsLong(live)) {
+        for (Map.Entry<Path, VectorIndex> each : graphs.entrySet()) {
+          write(each.getKey(), each.getValue());
+        }
+        live.upkeep.savedSteps = steps;
+      }
+    }
+    deleteAllBut(wanted);
+  }
+
+  private void write(Path file, VectorIndex graph) throws IOException {
+    Path temporary = file.resolveSibling("temp.graph");
+    disk.createDirectory(settings.resolve(DIRECTORY));
+    disk.delete(temporary);
+    try {
+      try (Disk.Output out = disk.create(temporary)) {
+        graph.saveGraph(new BufferedOutputStream(stream(out), BUFFER_BYTES));
+        out.sync();
+      }
+      disk.rename(temporary, file);
+    } finally {
+      disk.delete(temporary); // on a full disk, it would take the space of the log
+    }
+  }
+
+  private void deleteAllBut(Set<Path> wanted) throws IOException {
+    Path directory = settings.resolve(DIRECTORY);
+    for (String name : disk.exists(directory) ? disk.list(directory) : List.<String>of()) {
+      if (name.endsWith(".graph") && !wanted.contains(directory.resolve(name))) {
+        disk.delete(directory.resolve(name));
+      }
+    }
+  }
+
+  private static InputStream stream(Disk.Input in) {
+    return new InputStream() {
+      @Override
+      public int read() throws IOException {
+        byte[] one = new byte[1];
+        return in.read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+      }
+
+      @Override
+      public int read(byte[] into, int offset, int length) throws IOException {
+        return length == 0 ? 0 : in.read(into, offset, length);
+      }
+    };
+  }
+
+  private static OutputStream stream(Disk.Output out) {
+    return new OutputStream() {
+      @Override
+      public void write(int b) throws IOException {
+        out.write(new byte[] {(byte) b}, 0, 1);
+      }
+
+      @Override
+      public void write(byte[] bytes, int offset, int length) throws IOException {
+        out.write(bytes, offset, length);
+      }
+    };
+  }
+}

@@ -1,0 +1,75 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.memory.Copies;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.schema.DocumentContent;
+import io.hydrion.store.Entry;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+
+/** A hash as the content of a key, without the fields that have expired by some time. */
+final class HashContent implements DocumentContent {
+  /** What a value takes besides its bytes. */
+  private static final int VALUE_BYTES = 48;
+
+  /** A hash with more fields is not searched for the time at which its last one expires. */
+  private static final int SEARCHED_MAX = 1024;
+
+  private final HashValue hash;
+  private final long now;
+  private long expiresAt;
+
+  HashContent(HashValue hash, Entry key, long now) {
+    this.hash = hash;
+    this.now = now;
+    expiresAt = key.expireAt();
+    if (key.hasFieldExpiry() && hash.size() <= SEARCHED_MAX) {
+      long[] last = {0};
+      hash.forEach(
+          (a, field, fieldLength, value, valueLength, at) -> last[0] = Math.max(last[0], at));
+      expiresAt = Math.min(expiresAt, last[0]);
+    }
+  }
+
+  @Override
+  public List<Datum> values(String path, LongConsumer memory) {
+    Datum value = load(path, false, memory);
+    return value == Datum.None.MISSING ? List.of() : List.of(value);
+  }
+
+  @Override
+  public Datum load(String path, boolean showsAll, LongConsumer memory) {
+    if (!hash.find(ByteBuffer.wrap(Bytes.of(path)), 0, path.length()) || hash.expireAt() <= now) {
+      return Datum.None.MISSING;
+    }
+    expiresAt = Math.min(expiresAt, hash.expireAt());
+    return copy(hash.bytes(), hash.valueOffset(), hash.valueLength(), memory);
+  }
+
+  @Override
+  public List<Datum> loadAll(boolean showsAll, LongConsumer memory) {
+    List<Datum> all = new ArrayList<>();
+    hash.forEach(
+        (a, field, fieldLength, value, valueLength, at) -> {
+          if (at > now) {
+            all.add(copy(a, field, fieldLength, memory));
+            all.add(copy(a, value, valueLength, memory));
+          }
+        });
+    return all;
+  }
+
+  private static Datum copy(ByteBuffer from, int offset, int length, LongConsumer memory) {
+    memory.accept((long) VALUE_BYTES + length);
+    return new Datum.Text(Copies.of(from, offset, length));
+  }
+
+  @Override
+  public long expiresAt() {
+    return expiresAt;
+  }
+}

@@ -1,0 +1,157 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.text.Printable;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The changes that commands make to the indexes of one database, as functions of the catalog's
+ * entries. An entry is an FT.CREATE, followed by any FT.ALTER, FT.SYNUPDATE and FT.ALIASADD.
+ *
+ * @param isCopy whether the command has been accepted elsewhere. An index that cannot be built here
+ *     is then kept all the same, so that it can be seen and dropped.
+ */
+record IndexCatalog(List<CatalogEntry> entries, int database, boolean isCopy) {
+  static final String ALIAS_ADD = "FT.ALIASADD";
+
+  private static final int INDEXES_MAX = 4096;
+
+  /** The most bytes that the commands of an index may have. */
+  static final int BYTES_MAX = 1 << 20;
+
+  static List<String> aliases(CatalogEntry entry) {
+    return entry.commands().stream()
+        .filter(IndexCatalog::isAlias)
+        .map(words -> words.get(1))
+        .toList();
+  }
+
+  /** The commands that decide what an index has. */
+  static List<List<String>> withoutAliases(CatalogEntry entry) {
+    return entry.commands().stream().filter(words -> !isAlias(words)).toList();
+  }
+
+  private static boolean isAlias(List<String> words) {
+    return words.size() == 3 && words.getFirst().equals(ALIAS_ADD);
+  }
+
+  static CommandError noSuchIndex(String name) {
+    return new CommandError(Printable.abbreviate(name, 200) + ": no such index");
+  }
+
+  private Stream<CatalogEntry> own() {
+    return entries.stream().filter(entry -> entry.database() == database);
+  }
+
+  Optional<CatalogEntry> named(String name) {
+    return own().filter(entry -> entry.name().equals(name)).findAny();
+  }
+
+  Optional<CatalogEntry> aliased(String alias) {
+    return own().filter(entry -> aliases(entry).contains(alias)).findAny();
+  }
+
+  /** The index with a name, or else with that alias. */
+  Optional<CatalogEntry> find(String name) {
+    return named(name).or(() -> aliased(name));
+  }
+
+  private CatalogEntry require(String name) {
+    return find(name).orElseThrow(() -> noSuchIndex(name));
+  }
+
+  List<CatalogEntry> create(List<String> command) {
+    if (named(command.get(1)).isPresent()) {
+      throw new CommandError("Index already exists");
+    } else if (entries.size() >= INDEXES_MAX && !isCopy) {
+      throw new CommandError("Maximum number of indexes (" + INDEXES_MAX + ") reached");
+    }
+    CatalogEntry entry = checked(new CatalogEntry(database, command.get(1), List.of(command)));
+    return Stream.concat(entries.stream(), Stream.of(entry)).toList();
+  }
+
+  private CatalogEntry checked(CatalogEntry entry) {
+    if (!isCopy) {
+      if (entry.commands().stream()
+              .flatMap(List::stream)
+              .mapToLong(word -> 1L + word.length())
+              .sum()
+          > BYTES_MAX) {
+        throw tooLarge();
+      }
+      var unused = IndexDefinition.of(entry.commands());
+    }
+    return entry;
+  }
+
+  static CommandError tooLarge() {
+    return new CommandError("The definition of an index, with its synonyms, may have at most 1 MB");
+  }
+
+  /** Whether an index has got this FT.ALTER or FT.SYNUPDATE before. */
+  boolean has(List<String> command) {
+    CatalogEntry entry = require(command.get(1));
+    return entry.commands().contains(addressed(command, entry));
+  }
+
+  /**
+   * Adds such a command. Applications repeat their synonyms at each start, which changes nothing.
+   */
+  List<CatalogEntry> extend(List<String> command) {
+    CatalogEntry entry = require(command.get(1));
+    return command.getFirst().equals("FT.SYNUPDATE") && has(command)
+        ? entries
+        : replace(entry, checked(with(entry, addressed(command, entry))));
+  }
+
+  /** A command with the index's own name in place of an alias. */
+  private static List<String> addressed(List<String> command, CatalogEntry entry) {
+    List<String> words = new ArrayList<>(command);
+    words.set(1, entry.name());
+    return words;
+  }
+
+  List<CatalogEntry> drop(String name) {
+    CatalogEntry dropped = require(name);
+    return entries.stream().filter(entry -> !entry.equals(dropped)).toList();
+  }
+
+  List<CatalogEntry> addAlias(String alias, String index) {
+    CatalogEntry entry =
+        named(index)
+            .orElseThrow(() -> new CommandError("Unknown index name (or name is an alias itself)"));
+    if (aliased(alias).isPresent()) {
+      throw new CommandError("Alias already exists");
+    }
+    return replace(entry, checked(with(entry, List.of(ALIAS_ADD, alias, index))));
+  }
+
+  List<CatalogEntry> updateAlias(String alias, String index) {
+    return new IndexCatalog(
+            aliased(alias).isPresent() ? deleteAlias(alias) : entries, database, isCopy)
+        .addAlias(alias, index);
+  }
+
+  List<CatalogEntry> deleteAlias(String alias) {
+    CatalogEntry entry = aliased(alias).orElseThrow(() -> new CommandError("Alias does not exist"));
+    List<List<String>> others = new ArrayList<>(entry.commands());
+    others.remove(List.of(ALIAS_ADD, alias, entry.name()));
+    return replace(entry, new CatalogEntry(database, entry.name(), others));
+  }
+
+  private CatalogEntry with(CatalogEntry entry, List<String> command) {
+    return new CatalogEntry(
+        database,
+        entry.name(),
+        Stream.concat(entry.commands().stream(), Stream.of(command)).toList());
+  }
+
+  private List<CatalogEntry> replace(CatalogEntry old, CatalogEntry next) {
+    return entries.stream().map(entry -> entry.equals(old) ? next : entry).toList();
+  }
+}

@@ -1,0 +1,98 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.util.Slots;
+import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicIntegerArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A pass over the keys of a database, which brings those that an index covers into it. It goes in
+ * short steps, and any thread may do one. The place within a shard is guarded by the shard's lock.
+ * Keys that change meanwhile reach the index anyway, and one that comes twice costs little.
+ */
+final class IndexScan {
+  /** The work of a step, which takes about 300 µs. A bucket and a key each count as 1. */
+  private static final int STEP = 2048;
+
+  private static final int DOCUMENT_WORK = 64;
+  private static final int BYTES_PER_WORK = 8;
+
+  private final Keyspace keyspace;
+  private final LiveIndex live;
+
+  /** For each shard, how many of its slots are done, and the cursor in the next one. */
+  private final AtomicIntegerArray slots;
+
+  private final long[] cursors;
+  private final AtomicInteger slotsDone = new AtomicInteger();
+
+  IndexScan(Keyspace keyspace, LiveIndex live) {
+    this.keyspace = keyspace;
+    this.live = live;
+    slots = new AtomicIntegerArray(keyspace.shardCount());
+    cursors = new long[keyspace.shardCount()];
+  }
+
+  /** From 0 to 1. */
+  double progress() {
+    return (double) slotsDone.get() / Slots.COUNT;
+  }
+
+  /** A shard that needs a step; null if the pass is complete. */
+  @Nullable Shard nextShard() {
+    for (int i = 0; i < slots.length(); i++) {
+      if (slots.get(i) < keyspace.shard(i).slots()) {
+        return keyspace.shard(i);
+      }
+    }
+    return null;
+  }
+
+  /** Does a step in a shard whose lock the caller holds, and returns how much work it was. */
+  long step(Shard shard, long now) {
+    int index = shard.index();
+    Partition partition = shard.partition(live.database());
+    long[] work = {0};
+    int done = slots.get(index);
+    Entry entry = new Entry();
+    while (done < shard.slots() && work[0] < STEP) {
+      int slot = shard.firstSlot() + done;
+      long cursor = 0;
+      if (partition != null && partition.slotSize(slot) > 0) {
+        cursor =
+            partition
+                .scanner()
+                .scanOnce(
+                    slot,
+                    cursors[index],
+                    entry,
+                    key -> work[0] += visit(partition, key, now),
+                    () -> ++work[0] < STEP);
+      }
+      cursors[index] = cursor;
+      done += cursor == 0 ? 1 : 0;
+    }
+    slotsDone.addAndGet(done - slots.get(index));
+    slots.set(index, done);
+    return work[0];
+  }
+
+  private long visit(Partition partition, Entry key, long now) {
+    if (key.isString()
+        || !live.covers(ByteBuffer.wrap(key.keyBytes()), key.keyOffset(), key.keyLength())) {
+      return 1;
+    }
+    long work = DOCUMENT_WORK + partition.bytesOf(key) / BYTES_PER_WORK;
+    live.update(key.copyKey(), shardOf(key), now);
+    return work;
+  }
+
+  private Shard shardOf(Entry key) {
+    return keyspace.shardOfSlot(key.slot());
+  }
+}

@@ -1,0 +1,168 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.search.index.SearchIndex;
+import io.hydrion.store.Shard;
+import io.hydrion.util.Uninterruptibles;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The thread that builds indexes, merges their segments and links their vectors. It starts with the
+ * first index. Thread-safe.
+ */
+final class IndexUpkeep {
+  /** For so long it works on one index before it turns to the next. */
+  private static final long TURN_NANOS = 5_000_000;
+
+  /** An index that has had no write for so long is cleaned thoroughly. */
+  private static final long IDLE_NANOS = 100_000_000;
+
+  private static final long BUSY_PAUSE_NANOS = 5_000_000;
+  private static final long SECOND_NANOS = 1_000_000_000;
+
+  /** How long a build waits for eviction to make room. */
+  private static final long STARVED_NANOS_MAX = SECOND_NANOS;
+
+  /** About how long a thread that waits for a shard's lock needs to wake up and take it. */
+  private static final long HANDOVER_NANOS = 100_000;
+
+  private final ModuleContext context;
+  private final ServerContext server;
+  private final Indexes indexes;
+  private final GraphFiles graphs;
+  private volatile @Nullable Thread thread;
+  private volatile boolean isClosed;
+
+  IndexUpkeep(ModuleContext context, Indexes indexes) {
+    this.context = context;
+    this.indexes = indexes;
+    server = context.server();
+    graphs = new GraphFiles(context, indexes::all);
+  }
+
+  /** Makes the thread look for work, and starts it if necessary. */
+  synchronized void wake() {
+    if (thread == null && !isClosed) {
+      thread = Thread.ofPlatform().daemon().name("hydrion-search").start(this::run);
+    }
+    LockSupport.unpark(thread);
+  }
+
+  void noteWrite(LiveIndex live) {
+    if (!live.upkeep.isWritten) {
+      live.upkeep.isWritten = true;
+      if (live.upkeep.isSettled) {
+        LockSupport.unpark(thread);
+      }
+    }
+  }
+
+  /** Ends the thread, and saves the graphs. */
+  void close() {
+    synchronized (this) {
+      isClosed = true;
+    }
+    if (thread instanceof Thread running) {
+      LockSupport.unpark(running);
+      Uninterruptibles.run(running::join);
+      graphs.close();
+    }
+  }
+
+  private void run() {
+    long choresNanos = System.nanoTime();
+    while (!isClosed) {
+      boolean hasWorked = false;
+      boolean isSettled = true;
+      for (LiveIndex live : indexes.all()) {
+        try {
+          hasWorked |= !isClosed && !context.isLoading() && tend(live);
+        } catch (RuntimeException | OutOfMemoryError e) {
+          indexes.fail(live, e);
+        }
+        isSettled &= live.upkeep.isSettled;
+      }
+      if (System.nanoTime() - choresNanos >= SECOND_NANOS) {
+        choresNanos = System.nanoTime();
+        indexes.retry();
+        indexes.cursors().sweep();
+        graphs.saveIfDue();
+      }
+      if (!hasWorked) {
+        LockSupport.parkNanos(isSettled ? SECOND_NANOS : BUSY_PAUSE_NANOS);
+      }
+    }
+  }
+
+  /** Gives an index a turn; false if it had nothing to do. */
+  private boolean tend(LiveIndex live) {
+    LiveIndex.Upkeep state = live.upkeep;
+    long began = System.nanoTime();
+    if (state.isWritten) {
+      state.isSettled = false;
+      state.isWritten = false;
+      state.writtenNanos = began;
+    } else if (state.isSettled) {
+      return false;
+    }
+    SearchIndex index = live.index();
+    if (live.scan() instanceof IndexScan scan) {
+      state.isLinked = false;
+      index.allowBacklog();
+      return build(live, scan, began) | index.merge(false);
+    } else if (!state.hasReadGraphs) {
+      graphs.adopt(live);
+      state.hasReadGraphs = true;
+    }
+    index.limitBacklog();
+    boolean hasWorked = false;
+    while (System.nanoTime() - began < TURN_NANOS && index.link()) {
+      hasWorked = true;
+    }
+    state.isLinked = state.isLinked || index.backlog() == 0;
+    boolean isIdle = began - state.writtenNanos >= IDLE_NANOS;
+    hasWorked |= index.merge(isIdle);
+    state.isSettled = isIdle && !hasWorked && index.backlog() == 0;
+    return hasWorked;
+  }
+
+  private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
+    LiveIndex.Upkeep state = live.upkeep;
+    while (scan.nextShard() instanceof Shard shard && System.nanoTime() - beganNanos < TURN_NANOS) {
+      if (!hasRoom(server)) {
+        state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
+        if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
+          throw NoMemoryException.forData(live.index().size().total());
+        }
+        return false;
+      } else if (!shard.tryLock(TURN_NANOS)) { // a script may hold it for long
+        break;
+      }
+      try {
+        state.starvedNanos = 0;
+        long unused = scan.step(shard, server.clock().millis());
+      } finally {
+        shard.unlock();
+      }
+      if (shard.isContended()) { // the lock is not fair
+        LockSupport.parkNanos(HANDOVER_NANOS);
+      }
+    }
+    return true;
+  }
+
+  /**
+   * Whether an index may grow by more keys. It may exceed maxmemory a little, so that a full server
+   * can start again with its indexes. Where no keys are evicted, as on a replica, only the machine
+   * sets a limit.
+   */
+  static boolean hasRoom(ServerContext server) {
+    MemoryBudget budget = server.budget();
+    return budget.machineExcess() <= budget.capacity() / 32
+        && (!server.flags().expiresKeys() || budget.data() - budget.limit() <= budget.limit() / 8);
+  }
+}

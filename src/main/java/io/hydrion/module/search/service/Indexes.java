@@ -1,0 +1,311 @@
+package io.hydrion.module.search.service;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.change.ChangeOrigin;
+import io.hydrion.execution.change.KeyChange;
+import io.hydrion.execution.change.KeyListener;
+import io.hydrion.execution.metrics.HealthWarning;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexOptions;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.Partition;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.text.Printable;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** The indexes of a server, which it keeps equal to the catalog and to the keys. Thread-safe. */
+final class Indexes implements KeyListener {
+  private static final Logger LOG = LogManager.getLogger(Indexes.class);
+
+  /** A value of {@link Registration#retryAtBytes}. */
+  private static final long NEVER = Long.MAX_VALUE;
+
+  private record Name(int database, String name) {}
+
+  /**
+   * An entry of the catalog, with its index or the reason why it has none.
+   *
+   * @param retryAtBytes the index is built again once so much memory is free
+   */
+  record Registration(
+      CatalogEntry entry, @Nullable LiveIndex live, String error, long retryAtBytes) {
+    /** The index; else it fails with the error. */
+    LiveIndex require() {
+      if (live == null) {
+        throw new CommandError(error);
+      }
+      return live;
+    }
+  }
+
+  private final ModuleContext context;
+  private final ServerContext server;
+  private final SearchCursors cursors;
+  private final IndexUpkeep upkeep;
+
+  @GuardedBy("this")
+  private final Map<Name, Registration> registrations = new LinkedHashMap<>();
+
+  /** The databases whose keys are being replaced. */
+  @GuardedBy("this")
+  private final BitSet replaced = new BitSet();
+
+  private volatile Map<Name, Registration> byNameOrAlias = Map.of();
+  private volatile List<LiveIndex> all = List.of();
+
+  Indexes(ModuleContext context) {
+    this.context = context;
+    server = context.server();
+    cursors = new SearchCursors(server);
+    upkeep = new IndexUpkeep(context, this);
+    server.keyspace().catalog().addListener(this::follow);
+    context.onClose(
+        () -> {
+          upkeep.close();
+          follow(List.of());
+          cursors.sweep();
+        });
+  }
+
+  /** Those that have been built, or are being built. */
+  List<LiveIndex> all() {
+    return all;
+  }
+
+  SearchCursors cursors() {
+    return cursors;
+  }
+
+  /**
+   * The index with a name or an alias in a client's database; null if there is none.
+   *
+   * @param writes whether the command changes the index's keys
+   * @throws CommandError unless the user may access all keys that the index could have
+   */
+  @Nullable Registration find(Request request, String name, boolean writes) {
+    Registration found = byNameOrAlias.get(new Name(request.db().index(), name));
+    if (found != null) {
+      requireAccess(
+          request,
+          found.live == null ? List.of("") : found.live.definition().options().prefixes(),
+          writes);
+    }
+    return found;
+  }
+
+  static void requireAccess(Request request, List<String> prefixes, boolean writes) {
+    if (!Authorization.mayAccessPrefixes(request, prefixes, writes)) {
+      throw new CommandError(
+          "NOPERM User does not have the required permissions to query the index");
+    }
+  }
+
+  @Nullable HealthWarning warning() {
+    return byNameOrAlias.values().stream()
+        .filter(each -> each.live == null && !each.error.equals(DocumentRemoval.UNDER_WAY))
+        .findAny()
+        .map(
+            each ->
+                HealthWarning.warning(
+                    "search-index",
+                    "The index "
+                        + Printable.line(each.entry.name() + " answers no queries: " + each.error),
+                    "Give the server more memory if it lacks that; else drop the index, and create"
+                        + " it anew."))
+        .orElse(null);
+  }
+
+  // ---- following the catalog
+
+  private synchronized void follow(List<CatalogEntry> entries) {
+    Map<Name, Registration> old = new HashMap<>(registrations);
+    registrations.clear();
+    List<Registration> gone = new ArrayList<>();
+    for (CatalogEntry entry : entries) {
+      Registration before = old.remove(nameOf(entry));
+      Registration next =
+          before == null ? open(entry, !context.isLoading()) : change(before, entry);
+      registrations.put(nameOf(entry), next);
+      if (before != null && before.live != next.live) {
+        gone.add(before);
+      }
+    }
+    gone.addAll(old.values());
+    publish(gone);
+  }
+
+  private static Name nameOf(CatalogEntry entry) {
+    return new Name(entry.database(), entry.name());
+  }
+
+  /** SKIPINITIALSCAN holds only while the index is new: nothing remembers which keys it skipped. */
+  private Registration open(CatalogEntry entry, boolean isNew) {
+    try {
+      IndexDefinition definition = IndexDefinition.of(entry.commands());
+      LiveIndex live = new LiveIndex(server, entry, definition, this::fail);
+      if (!isNew || !definition.options().flags().contains(IndexOptions.Flag.SKIPINITIALSCAN)) {
+        live.rescan();
+      }
+      return new Registration(entry, live, "", NEVER);
+    } catch (CommandError e) {
+      LOG.warn("The index {} cannot be built: {}", entry.id(), Printable.line(e.getMessage()));
+      return new Registration(
+          entry, null, "ERR The index cannot be built: " + e.getMessage(), NEVER);
+    }
+  }
+
+  private Registration change(Registration before, CatalogEntry entry) {
+    if (before.entry.equals(entry)) {
+      return before;
+    }
+    List<List<String>> had = IndexCatalog.withoutAliases(before.entry);
+    List<List<String>> has = IndexCatalog.withoutAliases(entry);
+    if (before.live == null || has.size() < had.size() || !has.subList(0, had.size()).equals(had)) {
+      return open(entry, false);
+    } else if (has.size() > had.size()) {
+      try {
+        before.live.extend(
+            IndexDefinition.of(has), !has.stream().skip(had.size()).allMatch(Indexes::skipsScan));
+      } catch (CommandError e) {
+        return open(entry, false);
+      }
+    }
+    return new Registration(entry, before.live, "", NEVER);
+  }
+
+  private static boolean skipsScan(List<String> words) {
+    int option = words.getFirst().equals("FT.ALTER") ? 2 : 3;
+    return words.size() > option && words.get(option).equalsIgnoreCase("SKIPINITIALSCAN");
+  }
+
+  /** Shows the registrations to commands, and then closes the indexes that they have replaced. */
+  @GuardedBy("this")
+  private void publish(List<Registration> gone) {
+    Map<Name, Registration> names = new HashMap<>(registrations);
+    for (Registration each : registrations.values()) {
+      IndexCatalog.aliases(each.entry)
+          .forEach(alias -> names.putIfAbsent(new Name(each.entry.database(), alias), each));
+    }
+    boolean wasListening = !all.isEmpty();
+    List<LiveIndex> lives =
+        registrations.values().stream().flatMap(each -> Stream.ofNullable(each.live)).toList();
+    if (!wasListening && !lives.isEmpty()) {
+      server.keyListeners().add(this);
+    } else if (wasListening && lives.isEmpty()) {
+      server.keyListeners().remove(this);
+      replaced.clear();
+    }
+    all = lives;
+    byNameOrAlias = names;
+    gone.stream()
+        .flatMap(each -> Stream.ofNullable(each.live))
+        .forEach(live -> live.index().close());
+    if (!lives.isEmpty()) {
+      upkeep.wake();
+    }
+  }
+
+  // ---- indexes without data
+
+  /** Closes an index that has missed a key, or has no room for more. */
+  void fail(LiveIndex live, Throwable cause) {
+    boolean lacksMemory = cause instanceof NoMemoryException || cause instanceof OutOfMemoryError;
+    String error =
+        lacksMemory
+            ? "OOM there is not enough memory for the index"
+            : "ERR The index has failed, see the server's log";
+    long needed = live.index().size().total();
+    long retryAt = lacksMemory ? Math.max(0, freeBytes()) + needed + needed / 2 + (1 << 20) : NEVER;
+    if (suspend(live, error, retryAt) != null) {
+      LOG.error("The index {} has failed", Printable.line(live.name()), cause);
+    }
+  }
+
+  private long freeBytes() {
+    return server.budget().limit() - server.budget().data();
+  }
+
+  /** Closes an index, whose queries then get an error; null if it has been closed already. */
+  synchronized @Nullable Registration suspend(LiveIndex live, String error, long retryAtBytes) {
+    Registration before = registrations.get(new Name(live.database(), live.name()));
+    if (before == null || before.live != live) {
+      return null;
+    }
+    Registration next = new Registration(before.entry, null, error, retryAtBytes);
+    registrations.put(nameOf(before.entry), next);
+    publish(List.of(before));
+    return next;
+  }
+
+  /** Whether nothing has replaced a registration. */
+  synchronized boolean has(Registration registration) {
+    return registration.equals(registrations.get(nameOf(registration.entry)));
+  }
+
+  /** Builds anew the indexes of some registrations. */
+  synchronized void reopen(Predicate<Registration> which) {
+    List<Registration> gone = registrations.values().stream().filter(which).toList();
+    gone.forEach(each -> registrations.put(nameOf(each.entry), open(each.entry, false)));
+    if (!gone.isEmpty()) {
+      publish(gone);
+    }
+  }
+
+  /** Tries again to build those that have failed for lack of memory, if there is more now. */
+  void retry() {
+    long free = freeBytes();
+    reopen(each -> each.retryAtBytes <= free);
+  }
+
+  // ---- following the keys
+
+  /** While the server loads, the indexes stay empty: the scan afterwards is cheaper. */
+  @Override
+  public void keyChanged(KeyChange change, ChangeOrigin origin) {
+    byte[] key = change.key().bytes();
+    ByteBuffer name = ByteBuffer.wrap(key);
+    for (LiveIndex live : all) {
+      if (live.database() == change.database()
+          && live.covers(name, 0, key.length)
+          && !(context.isLoading()
+              && live.scan() instanceof IndexScan scan
+              && scan.progress() == 0)) {
+        live.update(key, change.shard(), origin.nowMillis());
+        upkeep.noteWrite(live);
+      }
+    }
+  }
+
+  @Override
+  public synchronized void partitionReplaced(
+      int shard,
+      int database,
+      @Nullable Partition before,
+      @Nullable Partition after,
+      ChangeOrigin origin) {
+    replaced.set(database);
+  }
+
+  @Override
+  public synchronized void keysReplaced(Replacement why, ChangeOrigin origin) {
+    BitSet databases = (BitSet) replaced.clone();
+    replaced.clear();
+    reopen(each -> each.live != null && databases.get(each.entry.database()));
+  }
+}

@@ -1,0 +1,252 @@
+package io.hydrion.module.search.service;
+
+import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
+import static io.hydrion.protocol.spec.CommandFlags.MODULE;
+import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
+import static io.hydrion.protocol.spec.CommandFlags.READONLY;
+import static io.hydrion.protocol.spec.CommandFlags.WRITE;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.config.Directive;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.query.QueryExplainer;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.util.text.Glob;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** The commands that read an index, and FT.CONFIG. */
+final class QueryCommands {
+  /** The names that FT.CONFIG has for directives. */
+  private static final Map<String, Directive<Integer>> OPTIONS =
+      new TreeMap<>(
+          Map.of(
+              "TIMEOUT", SearchModule.TIMEOUT,
+              "DEFAULT_DIALECT", SearchModule.DEFAULT_DIALECT,
+              "MINPREFIX", SearchModule.MIN_PREFIX,
+              "MAXEXPANSIONS", SearchModule.MAX_EXPANSIONS,
+              "MAXPREFIXEXPANSIONS", SearchModule.MAX_EXPANSIONS,
+              "MAXSEARCHRESULTS", SearchModule.MAX_RESULTS,
+              "CURSOR_MAX_IDLE", SearchModule.CURSOR_MAX_IDLE,
+              "INDEX_CURSOR_LIMIT", SearchModule.CURSOR_LIMIT));
+
+  private static final String ON_TIMEOUT = "ON_TIMEOUT";
+  private static final String WITH_OPTIONS = "index query [option [option ...]]";
+  private static final String PER_MATCH =
+      "O(N), N = the postings of the query's terms and its matches";
+
+  private final Indexes indexes;
+  private final QueryRunner runner;
+
+  QueryCommands(ModuleContext context, Indexes indexes) {
+    this.indexes = indexes;
+    runner = new QueryRunner(context, indexes);
+  }
+
+  private static CommandDefinition.Builder row(String name, int arity, String syntax) {
+    return CommandDefinition.row(name, arity, "search", "8.0.0", READONLY | MODULE, syntax);
+  }
+
+  /** Those that cover all shards have no fixed arity, since other nodes get more words. */
+  List<CommandDefinition> table() {
+    return List.of(
+        row("FT.SEARCH", -3, WITH_OPTIONS)
+            .complexity(PER_MATCH)
+            .summary("Finds the documents that match a query, and returns a page of them.")
+            .run(runner.onAllShards(call -> new SearchJob(call, 2))),
+        row("FT.AGGREGATE", -3, "index query [step [step ...]]")
+            .complexity(PER_MATCH)
+            .summary("Groups, sorts, filters and transforms the documents that match a query.")
+            .run(runner.onAllShards(call -> new AggregateJob(call, 2))),
+        row("FT.HYBRID", -7, "index SEARCH query VSIM field vector [option [option ...]]")
+            .complexity(PER_MATCH)
+            .summary("Fuses the best matches of a text query and a vector query.")
+            .run(runner.onAllShards(HybridJob::new)),
+        row(
+                "FT.PROFILE",
+                -5,
+                "index kind=<SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]")
+            .complexity(PER_MATCH)
+            .summary("Runs a query, and tells how long each shard has taken.")
+            .run(runner.onAllShards(ProfileJob::parse)),
+        row("FT.INFO", -2, "index")
+            .complexity("O(1)")
+            .summary("Returns the definition of an index, its size, and how far it has been built.")
+            .run(runner.onAllShards(call -> new IndexInfoJob(call, indexes.cursors()))),
+        row("FT.TAGVALS", -3, "index field")
+            .complexity("O(N), N = tags")
+            .summary("Lists the distinct tags of a field.")
+            .run(runner.onAllShards(TagValuesJob::parse)),
+        row("FT.EXPLAIN", -3, WITH_OPTIONS)
+            .complexity("O(N), N = the length of the query")
+            .summary("Shows how a query is understood.")
+            .run(runner.onThisNode(call -> Datum.of(explain(call))::writeTo)),
+        row("FT.EXPLAINCLI", -3, WITH_OPTIONS)
+            .complexity("O(N), N = the length of the query")
+            .summary("Shows how a query is understood, as an array of lines.")
+            .run(runner.onThisNode(QueryCommands::explainInLines)),
+        row("FT.SYNDUMP", 2, "index")
+            .complexity("O(N), N = synonyms")
+            .summary("Lists the words that have synonyms, with their groups.")
+            .run(
+                (request, out) ->
+                    IndexInfoJob.write(runner.index(request).definition().synonyms(), out)),
+        row("FT._LIST", 1, "")
+            .complexity("O(N), N = indexes")
+            .summary("Lists the indexes of the current database.")
+            .run(QueryCommands::list),
+        row("FT.MGET", -3, "index key [key ...]")
+            .keys(2, -1, 1, "RO ACCESS")
+            .complexity("O(N), N = the size of the documents")
+            .summary("Returns the fields of those keys that an index covers.")
+            .run(this::get),
+        CommandDefinition.row("FT.DEL", -3, "search", "8.0.0", WRITE | MODULE, "index key [DD]")
+            .keys(2, 2, 1, "RM DELETE")
+            .complexity("O(N), N = the size of the document")
+            .summary("Deletes a key, as DEL does.")
+            .run(this::delete),
+        row("FT.CURSOR", -4, "action=<READ | DEL> index cursor:integer [COUNT count:integer]")
+            .complexity("O(N), N = the rows that it reads")
+            .summary("Reads the next page of an aggregation, or deletes its cursor.")
+            .run(this::cursor),
+        CommandDefinition.row("FT.CONFIG", -3, "search", "8.0.0", ADMIN | NOSCRIPT | MODULE)
+            .syntax("action=<GET | SET> option [value]")
+            .complexity("O(1)")
+            .summary("Reads or sets the search-* directives of this node, under their older names.")
+            .run(QueryCommands::config),
+        row("FT.SPELLCHECK", -3, WITH_OPTIONS)
+            .complexity("O(1)")
+            .summary("Fails: spell checking is not supported.")
+            .run(
+                (request, out) -> {
+                  throw new CommandError(
+                      "ERR Spell checking is not supported; try a fuzzy term such as %word%");
+                }));
+  }
+
+  private static String explain(QueryCall call) {
+    return QueryExplainer.explain(new SearchJob(call, 2).query(), call.definition, call.work);
+  }
+
+  private static QueryJob.Reply explainInLines(QueryCall call) {
+    List<String> lines = List.of(explain(call).split("\n", -1));
+    return out -> IndexInfoJob.write(lines, out);
+  }
+
+  private static void list(Request request, RespWriter out) {
+    List<String> names =
+        request.keyspace().catalog().entries().stream()
+            .filter(entry -> entry.database() == request.db().index())
+            .map(CatalogEntry::name)
+            .toList();
+    out.set(names.size());
+    names.forEach(out::simple);
+  }
+
+  private void get(Request request, RespWriter out) {
+    LiveIndex live = runner.index(request);
+    out.array(request.argc() - 2);
+    for (int i = 2; i < request.argc(); i++) {
+      byte[] key = request.copy(i);
+      boolean isCovered = live.covers(ByteBuffer.wrap(key), 0, key.length);
+      live.read(
+          key,
+          request.keyspace().shardOfSlot(request.slot(i)),
+          request.now(),
+          content ->
+              (isCovered && content != null
+                      ? new Datum.Items(content.loadAll(false, request.memory()::reserve))
+                      : Datum.None.NULL)
+                  .writeTo(out));
+    }
+  }
+
+  private void delete(Request request, RespWriter out) {
+    if (!request.isReplaying()) {
+      var unused = runner.index(request);
+    }
+    Entry entry = request.writeKey(2);
+    boolean exists = entry.exists();
+    if (exists) {
+      request.db().delete(entry, "del");
+      request.deletionEffect(2, false);
+    }
+    out.integer(exists ? 1 : 0);
+  }
+
+  private void cursor(Request request, RespWriter out) {
+    boolean reads = request.is(1, "read");
+    if (!reads && !request.is(1, "del")) {
+      throw new CommandError("Unknown subcommand");
+    }
+    long id = request.integer(3, "Bad cursor ID");
+    StepArguments in = new StepArguments(QueryRunner.words(request, request.argc()), 4);
+    long count = in.accept("COUNT") ? in.count("COUNT") : 0;
+    Indexes.Registration found = indexes.find(request, request.text(2), false);
+    String user = request.session().user();
+    AtomicReference<SearchCursors.Cursor> taken = new AtomicReference<>();
+    Supplier<QueryCall> take =
+        () -> {
+          SearchCursors.Cursor cursor =
+              found == null ? null : indexes.cursors().take(id, found.require(), user);
+          if (cursor == null) {
+            throw new CommandError(reads ? "Cursor not found, id: " + id : "Cursor does not exist");
+          }
+          taken.set(cursor);
+          return cursor.call;
+        };
+    if (!reads) {
+      take.get().close();
+      out.ok();
+      return;
+    }
+    Function<QueryCall, QueryJob.Reply> read =
+        call -> {
+          call.takeTurn();
+          return requireNonNull(taken.get()).read(count);
+        };
+    runner.start(request, out, take, read, false, this::cursor); // a read cannot begin again
+  }
+
+  private static void config(Request request, RespWriter out) {
+    String name = request.text(2).toUpperCase(Locale.ROOT);
+    if (request.is(1, "get") && request.argc() == 3) {
+      Map<String, String> values = new TreeMap<>(Map.of(ON_TIMEOUT, "fail"));
+      OPTIONS.forEach(
+          (option, directive) -> values.put(option, request.settings().text(directive)));
+      values.keySet().removeIf(option -> !Glob.matches(name, option));
+      IndexInfoJob.write(
+          out.isResp3()
+              ? values
+              : values.entrySet().stream()
+                  .map(each -> List.of(each.getKey(), each.getValue()))
+                  .toList(),
+          out);
+    } else if (!request.is(1, "set") || request.argc() != 4) {
+      throw new CommandError(Errors.SYNTAX);
+    } else if (name.equals(ON_TIMEOUT)) {
+      out.okOr(
+          request.is(3, "fail")
+              ? null
+              : "ERR A timeout is always an error, never a partial result");
+    } else if (OPTIONS.get(name) instanceof Directive<?> directive) {
+      out.okOr(request.settings().set(directive.name(), request.text(3)));
+    } else {
+      throw new CommandError("Invalid option");
+    }
+  }
+}

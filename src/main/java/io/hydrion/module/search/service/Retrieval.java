@@ -1,0 +1,433 @@
+package io.hydrion.module.search.service;
+
+import static io.hydrion.module.search.service.ResultPage.DISTANCE;
+import static io.hydrion.module.search.service.ResultPage.KEY;
+import static io.hydrion.module.search.service.ResultPage.SCORE;
+import static io.hydrion.module.search.service.ResultPage.SORT_KEY;
+import static io.hydrion.module.search.service.ResultPage.VALUES;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.module.search.aggregate.AggregatePlan.Load;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.RowSource;
+import io.hydrion.module.search.index.DocumentTable;
+import io.hydrion.module.search.index.IndexSegment;
+import io.hydrion.module.search.index.IndexSnapshot;
+import io.hydrion.module.search.index.SearchIndex;
+import io.hydrion.module.search.query.QueryOptions;
+import io.hydrion.module.search.query.QueryWork;
+import io.hydrion.module.search.query.Scorer;
+import io.hydrion.module.search.query.SearchQuery;
+import io.hydrion.module.search.query.Searcher;
+import io.hydrion.module.search.query.VectorQuery;
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.DocumentContent;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.search.text.TextTokenizer;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the matches of a query, puts them in order, and loads what is wanted of each. */
+final class Retrieval {
+  /*
+   * Matches come from a snapshot, but their contents from the keys, later. A key that has changed in
+   * between is matched again, alone and under its lock. If it no longer matches, it is dropped, and
+   * the next match takes its place.
+   */
+
+  /** What a match takes while it is among the best, in bytes. */
+  private static final int HIT_BYTES = 64;
+
+  /** The units of work for finding and locking a key. */
+  private static final int KEY_UNITS = 50;
+
+  private final QueryCall call;
+  private final QueryWork work;
+  private final SearchQuery query;
+  private final QueryOptions options;
+  private final ResultOrder order;
+  private final List<Load> loads;
+  private final boolean needsScores;
+  private final LongOpenHashSet dropped = new LongOpenHashSet(0);
+  private @Nullable Predicate<String> queryWords;
+
+  /**
+   * A match in a snapshot.
+   *
+   * @param sequence how many matches were written before it
+   */
+  private record Hit(
+      IndexSegment segment, int document, long sequence, double score, Datum sortKey) {}
+
+  /** Prepares a query; a {@link Load.Kind#YIELD} that it does not have is loaded as missing. */
+  Retrieval(
+      QueryCall call,
+      SearchQuery query,
+      QueryOptions options,
+      ResultOrder order,
+      List<Load> loads,
+      boolean needsScores) {
+    this.call = call;
+    this.query = query;
+    this.options = options;
+    this.order = order;
+    this.loads = loads;
+    this.needsScores = needsScores || order.kind() == ResultOrder.Kind.SCORE;
+    work = call.work;
+  }
+
+  private Searcher searcher(IndexSnapshot snapshot) {
+    return new Searcher(snapshot, call.definition, query, options, work);
+  }
+
+  private boolean includes(DocumentTable documents, int document) {
+    return call.includes(documents.slot(document))
+        && (dropped.isEmpty() || !dropped.contains(documents.label(document)));
+  }
+
+  // ---- pages
+
+  /**
+   * What this node adds to a page. As a part, it gives all its matches up to the page's end, or all
+   * its k nearest; else just the page.
+   */
+  ResultPage part(long offset, long count) {
+    if (!call.isPart()) {
+      return page(offset, count);
+    }
+    return page(0, query.nearest() instanceof VectorQuery nearest ? nearest.k() : offset + count);
+  }
+
+  /**
+   * Makes a page of the results of {@link #part}.
+   *
+   * @param index which of each part's pages
+   * @param offset how many of their rows to skip
+   */
+  ResultPage merge(List<List<Datum[]>> parts, int index, long offset, long count) {
+    ResultPage all =
+        ResultPage.concat(parts.stream().map(part -> ResultPage.of(part, index)).toList());
+    List<Datum[]> rows = all.rows();
+    long total = all.total();
+    if (query.nearest() instanceof VectorQuery nearest && total > nearest.k()) {
+      total = nearest.k();
+      rows.sort(Comparator.comparingDouble(row -> row[DISTANCE].toNumber()));
+      rows = rows.subList(0, Math.min(rows.size(), nearest.k()));
+    }
+    work.spend(4L * rows.size());
+    rows.sort(
+        (a, b) ->
+            order.compare(a[SCORE].toNumber(), a[SORT_KEY], b[SCORE].toNumber(), b[SORT_KEY]));
+    rows =
+        rows.subList(
+            (int) Math.min(offset, rows.size()), (int) Math.min(offset + count, rows.size()));
+    if (options.scorer() == Scorer.BM25STD_NORM && all.bestScore() > 0) {
+      rows.forEach(row -> row[SCORE] = Datum.of(row[SCORE].toNumber() / all.bestScore()));
+    }
+    return new ResultPage(total, all.bestScore(), List.of(), rows);
+  }
+
+  private ResultPage page(long offset, long count) {
+    Searcher searcher = searcher(call.snapshot());
+    long held = work.held();
+    for (long spare = 0; ; spare = 16 + 4L * dropped.size()) {
+      Ranking ranking = new Ranking(searcher, count == 0 ? 0 : offset + count + spare);
+      List<Hit> hits = ranking.sorted();
+      int droppedBefore = dropped.size();
+      List<Datum[]> rows = new ArrayList<>();
+      for (long i = offset; i < hits.size() && rows.size() < count; i++) {
+        Hit hit = hits.get((int) i);
+        if (row(searcher, hit, loads, false) instanceof Datum[] row) {
+          rows.add(row);
+        } else {
+          dropped.add(hit.segment.documents().label(hit.document));
+        }
+      }
+      int lost = dropped.size() - droppedBefore;
+      if (lost == 0
+          || (query.nearest() == null && (rows.size() == count || hits.size() == ranking.total))) {
+        return new ResultPage(ranking.total - lost, ranking.bestScore, ranking.sharedKeys, rows);
+      }
+      work.release(work.held() - held);
+    }
+  }
+
+  /** The first so many of all matches. */
+  private final class Ranking {
+    final List<Datum> sharedKeys = new ArrayList<>();
+    long total;
+    double bestScore;
+
+    /** The last one on top. */
+    private final PriorityQueue<Hit> best =
+        new PriorityQueue<>((a, b) -> compare(b.score, b.sortKey, b.sequence, a));
+
+    Ranking(Searcher searcher, long count) {
+      for (Searcher.Matches matches = searcher.matches(Retrieval.this::includes);
+          matches.next(); ) {
+        IndexSegment segment = matches.segment();
+        int document = matches.document();
+        double score = needsScores && count > 0 ? matches.score() : 0;
+        Datum sortKey = count > 0 ? sortKey(searcher, segment, document) : Datum.None.MISSING;
+        if (sortKey == null) {
+          continue;
+        } else if (call.isShared(segment.documents().slot(document))) {
+          sharedKeys.add(new Datum.Text(segment.documents().keys().copy(document)));
+          work.reserve(sharedKeys.getLast().heapBytes());
+        }
+        total++;
+        bestScore = Math.max(bestScore, score);
+        if (best.size() < count
+            || (count > 0 && compare(score, sortKey, total, best.element()) < 0)) {
+          work.spend(10);
+          work.reserve(HIT_BYTES + sortKey.heapBytes());
+          best.add(new Hit(segment, document, total, score, sortKey));
+          if (best.size() > count) {
+            work.release(HIT_BYTES + best.remove().sortKey.heapBytes());
+          }
+        }
+      }
+    }
+
+    private int compare(double score, Datum sortKey, long sequence, Hit other) {
+      int byOrder = order.compare(score, sortKey, other.score, other.sortKey);
+      return byOrder != 0
+          ? byOrder
+          : Long.compare(sequence, other.sequence) * (order.isDescending() ? -1 : 1);
+    }
+
+    List<Hit> sorted() {
+      Hit[] hits = new Hit[best.size()];
+      for (int i = hits.length - 1; i >= 0; i--) {
+        work.spend(10);
+        hits[i] = best.remove();
+      }
+      return Arrays.asList(hits);
+    }
+  }
+
+  /** Null if it has to be loaded, and the document no longer matches. */
+  private @Nullable Datum sortKey(Searcher searcher, IndexSegment segment, int document) {
+    if (indexedSortKey(searcher, segment, document) instanceof Datum key) {
+      return key;
+    }
+    long held = work.held();
+    Datum[] row =
+        row(searcher, new Hit(segment, document, 0, 0, Datum.None.MISSING), List.of(), false);
+    work.release(work.held() - held);
+    return row == null ? null : row[SORT_KEY];
+  }
+
+  /** Null if the index does not have it. */
+  private @Nullable Datum indexedSortKey(Searcher searcher, IndexSegment segment, int document) {
+    if (order.kind() != ResultOrder.Kind.PROPERTY) {
+      return Datum.None.MISSING;
+    }
+    work.spend(2);
+    IndexField field = call.definition.field(order.property());
+    if (field == null) {
+      return searcher.distance(order.property(), segment.documents().label(document));
+    } else if (field.type() != IndexField.Type.NUMERIC && !field.has(IndexField.Flag.SORTABLE)) {
+      return null;
+    }
+    Datum value = column(field, segment, document);
+    return field.isFolded() && value instanceof Datum.Text
+        ? Datum.of(TextTokenizer.fold(value.toString()))
+        : value;
+  }
+
+  // ---- all matches
+
+  /** Whether {@link #stream} will do, because no match depends on later ones. */
+  boolean canStream() {
+    return query.nearest() == null && !(needsScores && options.scorer() == Scorer.BM25STD_NORM);
+  }
+
+  /**
+   * All matches, in no order. Each is loaded when it is asked for, and no longer counted
+   * afterwards.
+   *
+   * @param isSlow whether it is read over several commands, so that each key has to be checked
+   */
+  RowSource stream(boolean isSlow) {
+    Searcher searcher = searcher(call.snapshot());
+    Searcher.Matches matches = searcher.matches(this::includes);
+    return () -> {
+      Datum[] row = null;
+      while (row == null && matches.next()) {
+        long held = work.held();
+        double score = needsScores ? matches.score() : 0;
+        row =
+            row(
+                searcher,
+                new Hit(matches.segment(), matches.document(), 0, score, Datum.None.MISSING),
+                loads,
+                isSlow);
+        work.release(work.held() - held);
+      }
+      return row;
+    };
+  }
+
+  // ---- rows
+
+  /** Null if the document no longer matches. */
+  private Datum @Nullable [] row(Searcher searcher, Hit hit, List<Load> wanted, boolean checksKey) {
+    @Nullable Datum[] row = fromIndex(searcher, hit.segment, hit.document, hit.score, wanted);
+    boolean[] matches = {true};
+    if (checksKey || Arrays.asList(row).contains(null)) {
+      work.spend(KEY_UNITS);
+      byte[] key = requireNonNull(row[KEY]).toBytes();
+      call.underLock(
+          hit.segment.documents().slot(hit.document),
+          shard -> {
+            if (hit.segment.number(DocumentAnalysis.EXPIRY_COLUMN, hit.document)
+                <= (double) call.now()) {
+              call.live.update(key, shard, call.now());
+            }
+            call.live.read(
+                key,
+                shard,
+                call.now(),
+                content -> matches[0] = content != null && complete(row, hit, wanted, content));
+            call.requireOpen();
+          });
+    }
+    return matches[0]
+        ? Arrays.stream(row).map(Objects::requireNonNull).toArray(Datum[]::new)
+        : null;
+  }
+
+  /** A row with nulls for what only the key has. */
+  private @Nullable Datum[] fromIndex(
+      Searcher searcher, IndexSegment segment, int document, double score, List<Load> wanted) {
+    DocumentTable documents = segment.documents();
+    work.reserve(4L * HIT_BYTES + documents.keys().length(document) + 32L * wanted.size());
+    @Nullable Datum[] row = new Datum[VALUES + wanted.size()];
+    row[KEY] = new Datum.Text(documents.keys().copy(document));
+    row[SCORE] = Datum.of(score);
+    row[DISTANCE] =
+        query.nearest() instanceof VectorQuery nearest
+            ? searcher.distance(nearest.name(), documents.label(document))
+            : Datum.None.MISSING;
+    row[SORT_KEY] = indexedSortKey(searcher, segment, document);
+    for (int i = 0; i < wanted.size(); i++) {
+      Load load = wanted.get(i);
+      Datum value =
+          switch (load.kind()) {
+            case KEY -> row[KEY];
+            case YIELD -> searcher.distance(load.name(), documents.label(document));
+            case FIELD ->
+                call.definition.field(load.name()) instanceof IndexField field && isInColumn(field)
+                    ? column(field, segment, document)
+                    : null;
+            case ALL, TERMS -> null;
+          };
+      row[VALUES + i] = value;
+      work.reserve(value == null ? 0 : value.heapBytes());
+    }
+    return row;
+  }
+
+  /** Whether a column has what a reply shows of an attribute. */
+  private boolean isInColumn(IndexField field) {
+    boolean isSortable = field.has(IndexField.Flag.SORTABLE) && !showsAllMatches();
+    if (field.type() != IndexField.Type.NUMERIC) {
+      return isSortable;
+    }
+    // Aggregations, whose matches have no order, compute with numbers; searches show their texts.
+    return order.kind() == ResultOrder.Kind.ANY
+        && (isSortable || !call.definition.options().isJson());
+  }
+
+  private boolean showsAllMatches() {
+    return options.dialect() >= 3 && call.definition.options().isJson();
+  }
+
+  private static Datum column(IndexField field, IndexSegment segment, int document) {
+    if (field.type() == IndexField.Type.NUMERIC) {
+      double number = segment.number(field.column(), document);
+      return Double.isNaN(number) ? Datum.None.MISSING : Datum.of(number);
+    }
+    return segment.sortKey(field.column(), document) instanceof byte[] key
+        ? new Datum.Text(key)
+        : Datum.None.MISSING;
+  }
+
+  /** Fills a row in, under its key's lock; false if the document no longer matches. */
+  private boolean complete(
+      @Nullable Datum[] row, Hit hit, List<Load> wanted, DocumentContent content) {
+    SearchIndex index = call.live.index();
+    if (!index.isCurrent(hit.segment, hit.document)) {
+      work.spend(40L * KEY_UNITS);
+      IndexSnapshot alone = index.snapshotOf(requireNonNull(row[KEY]).toBytes(), content);
+      if (alone.count() == 0 || index.isClosed()) {
+        return false;
+      }
+      Searcher searcher = searcher(alone);
+      Searcher.Matches again = searcher.matches(Searcher.Scope.ALL);
+      if (!again.next()) {
+        return false;
+      }
+      System.arraycopy(
+          fromIndex(searcher, again.segment(), again.document(), hit.score, wanted),
+          0,
+          row,
+          0,
+          row.length);
+    }
+    if (row[SORT_KEY] == null) {
+      row[SORT_KEY] = content.load(call.definition.pathOf(order.property()), false, work::reserve);
+    }
+    for (int i = 0; i < wanted.size(); i++) {
+      if (row[VALUES + i] == null) {
+        row[VALUES + i] = load(wanted.get(i), content);
+      }
+    }
+    return true;
+  }
+
+  private Datum load(Load load, DocumentContent content) {
+    work.spend(KEY_UNITS / 5);
+    return switch (load.kind()) {
+      case FIELD ->
+          content.load(call.definition.pathOf(load.name()), showsAllMatches(), work::reserve);
+      case ALL -> new Datum.Items(content.loadAll(showsAllMatches(), work::reserve));
+      case TERMS -> matchedTerms(content);
+      case KEY, YIELD -> throw new IllegalStateException("the index has " + load);
+    };
+  }
+
+  /** Tells whether the query looks for a word. */
+  Predicate<String> queryWords() {
+    if (queryWords == null) {
+      queryWords = query.words(call.definition, options, work);
+    }
+    return queryWords;
+  }
+
+  private Datum matchedTerms(DocumentContent content) {
+    Set<Datum> found = new LinkedHashSet<>();
+    for (IndexField field : call.definition.fields()) {
+      if (field.type() == IndexField.Type.TEXT) {
+        String text = Bytes.string(content.load(field.path(), true, work::reserve).toBytes());
+        for (TextTokenizer words = new TextTokenizer(text); words.next(); ) {
+          if (queryWords().test(words.word())) {
+            found.add(Datum.of(words.word()));
+          }
+        }
+      }
+    }
+    return new Datum.Items(List.copyOf(found));
+  }
+}

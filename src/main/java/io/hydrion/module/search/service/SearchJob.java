@@ -1,0 +1,323 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.aggregate.AggregatePlan.Load;
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.query.Clause;
+import io.hydrion.module.search.query.QueryOptions;
+import io.hydrion.module.search.query.QueryParser;
+import io.hydrion.module.search.query.SearchQuery;
+import io.hydrion.module.search.schema.DocumentAnalysis;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
+import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import it.unimi.dsi.fastutil.longs.LongSet;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** FT.SEARCH. */
+final class SearchJob implements QueryJob {
+  private final QueryCall call;
+  private final IndexDefinition definition;
+  private final QueryOptions options;
+  private final SearchMarkup markup = new SearchMarkup();
+  private final List<Clause> filters = new ArrayList<>();
+  private final SearchQuery query;
+  private final Retrieval retrieval;
+
+  /** By the names that the reply gives them, what RETURN asks for; null: everything. */
+  private @Nullable Map<String, String> returned;
+
+  /** The names of the loads. That of all fields has none, and the payload comes last. */
+  private final List<String> names = new ArrayList<>();
+
+  private @Nullable ResultOrder sortBy;
+  private long offset;
+  private long count = 10;
+  private boolean hasContent = true;
+  private boolean hasScores;
+  private boolean hasPayloads;
+  private boolean hasSortKeys;
+
+  /**
+   * Parses a query and its options.
+   *
+   * @param at the position of the query among the call's words
+   */
+  SearchJob(QueryCall call, int at) {
+    this.call = call;
+    definition = call.definition;
+    options = call.newOptions(1);
+    for (StepArguments in = new StepArguments(call.words, at + 1); in.hasNext(); ) {
+      if (!options.parse(in)
+          && !call.parseTimeout(in)
+          && !markup.parse(in, definition)
+          && !parseFilter(in)) {
+        parseOption(in);
+      }
+    }
+    query = QueryParser.parse(call.words.get(at), definition, options, call.work).and(filters);
+    if (sortBy != null
+        && definition.field(sortBy.property()) == null
+        && !query.yieldNames().contains(sortBy.property())) {
+      throw new CommandError(
+          "Property " + StepArguments.quote(sortBy.property()) + " not loaded nor in schema");
+    }
+    ResultOrder order = sortBy == null ? ResultOrder.of(query, ResultOrder.BEST_FIRST) : sortBy;
+    retrieval = new Retrieval(call, query, options, order, loads(), hasScores);
+  }
+
+  SearchQuery query() {
+    return query;
+  }
+
+  private void parseOption(StepArguments in) {
+    int position = in.position();
+    String word = in.next("FT.SEARCH");
+    switch (word.toUpperCase(Locale.ROOT)) {
+      case "NOCONTENT" -> hasContent = false;
+      case "WITHSCORES" -> hasScores = true;
+      case "WITHPAYLOADS" -> hasPayloads = true;
+      case "WITHSORTKEYS" -> hasSortKeys = true;
+      case "WITHCOUNT", "WITHOUTCOUNT" -> {} // the count is always exact
+      case "RETURN" -> parseReturn(new StepArguments(in.counted("RETURN"), 0));
+      case "LIMIT" -> parseLimit(in);
+      case "SORTBY" ->
+          sortBy =
+              ResultOrder.by(
+                  StepArguments.property(in.next("SORTBY")),
+                  !in.accept("ASC") && in.accept("DESC"));
+      case "EXPLAINSCORE" -> throw new CommandError("EXPLAINSCORE is not supported");
+      default -> throw unknownArgument(word, position);
+    }
+  }
+
+  static CommandError unknownArgument(String word, int position) {
+    return new CommandError(
+        "Unknown argument %s at position %d for <main>"
+            .formatted(StepArguments.quote(word), position - 2));
+  }
+
+  private void parseLimit(StepArguments in) {
+    offset = in.count("LIMIT");
+    count = in.count("LIMIT");
+    int configured = call.settings().get(SearchModule.MAX_RESULTS);
+    int max = configured < 0 ? Integer.MAX_VALUE : configured;
+    if (count > max || offset > max) {
+      throw new CommandError((count > max ? "LIMIT" : "OFFSET") + " exceeds maximum of " + max);
+    }
+  }
+
+  private void parseReturn(StepArguments in) {
+    Map<String, String> fields = returned == null ? new LinkedHashMap<>() : returned;
+    while (in.hasNext()) {
+      String source = StepArguments.property(in.next("RETURN"));
+      fields.putIfAbsent(in.accept("AS") ? in.next("RETURN") : source, source);
+    }
+    returned = fields;
+    hasContent &= !fields.isEmpty();
+  }
+
+  /** Reads one of the older ways to restrict a query. */
+  private boolean parseFilter(StepArguments in) {
+    if (in.accept("FILTER")) {
+      filters.add(
+          new Clause.Range(
+              field(in, IndexField.Type.NUMERIC), bound(in, "lower"), bound(in, "upper")));
+    } else if (in.accept("GEOFILTER")) {
+      IndexField field = field(in, IndexField.Type.GEO);
+      filters.add(
+          Clause.Circle.of(field, Stream.generate(() -> in.next("GEOFILTER")).limit(4).toList()));
+    } else if (in.accept("INKEYS")) {
+      LongSet labels = new LongOpenHashSet();
+      for (long left = in.count("INKEYS"); left > 0; left--) {
+        call.work.reserve(4L * Long.BYTES);
+        labels.add(DocumentAnalysis.labelOf(Bytes.of(in.next("INKEYS"))));
+      }
+      filters.add(new Clause.Labels(labels));
+    } else {
+      return false;
+    }
+    call.work.reserve(256);
+    return true;
+  }
+
+  private IndexField field(StepArguments in, IndexField.Type type) {
+    String name = in.next("FILTER");
+    if (definition.field(name) instanceof IndexField field && field.type() == type) {
+      return field;
+    }
+    throw new CommandError("Unknown " + type + " field " + StepArguments.quote(name));
+  }
+
+  private static Clause.Bound bound(StepArguments in, String which) {
+    String text = in.next("FILTER");
+    if (Clause.Bound.of(text) instanceof Clause.Bound bound) {
+      return bound;
+    }
+    throw new CommandError("Bad " + which + " range: " + Printable.abbreviate(text, 100));
+  }
+
+  private List<Load> loads() {
+    Map<String, String> sources = new LinkedHashMap<>();
+    for (String distance : query.yieldNames()) { // they come first
+      if (returned == null || distance.equals(returned.get(distance))) {
+        sources.put(distance, distance);
+      }
+    }
+    if (returned != null) {
+      sources.putAll(returned);
+    } else if (sortBy != null) {
+      sources.put(sortBy.property(), sortBy.property());
+    }
+    List<Load> loads = new ArrayList<>();
+    if (hasContent) {
+      sources.forEach(
+          (name, source) -> {
+            names.add(name);
+            loads.add(
+                new Load(
+                    query.yieldNames().contains(source) ? Load.Kind.YIELD : Load.Kind.FIELD,
+                    source));
+          });
+      if (returned == null) {
+        loads.add(new Load(Load.Kind.ALL, "*"));
+      }
+    }
+    if (hasPayloads && !definition.options().payloadField().isEmpty()) {
+      loads.add(new Load(Load.Kind.FIELD, definition.options().payloadField()));
+    }
+    return loads;
+  }
+
+  @Override
+  public List<String> defaults() {
+    return List.of("DIALECT", Integer.toString(options.dialect()));
+  }
+
+  @Override
+  public List<Datum[]> part() {
+    return retrieval.part(offset, count).addTo(new ArrayList<>());
+  }
+
+  @Override
+  public Reply whole() {
+    return reply(retrieval.merge(List.of(part()), 0, 0, count));
+  }
+
+  @Override
+  public Reply finish(List<List<Datum[]>> parts) {
+    return reply(retrieval.merge(parts, 0, offset, count));
+  }
+
+  // ---- the reply
+
+  private Reply reply(ResultPage page) {
+    List<List<Datum>> contents = page.rows().stream().map(this::content).toList();
+    return out -> {
+      if (out.isResp3()) {
+        writeMap(page, contents, out);
+        return;
+      }
+      long items =
+          Stream.of(true, hasScores, hasPayloads, hasSortKeys, hasContent)
+              .filter(has -> has)
+              .count();
+      out.array(1 + items * page.rows().size());
+      out.integer(page.total());
+      for (int i = 0; i < contents.size(); i++) {
+        write(page.rows().get(i), contents.get(i), out, name -> {});
+      }
+    };
+  }
+
+  private void writeMap(ResultPage page, List<List<Datum>> contents, RespWriter out) {
+    out.map(5);
+    out.simple("attributes");
+    out.array(0);
+    out.simple("format");
+    out.simple("STRING");
+    out.simple("results");
+    out.array(contents.size());
+    for (int i = 0; i < contents.size(); i++) {
+      out.map(
+          2
+              + Stream.of(hasScores, hasPayloads, hasSortKeys, hasContent)
+                  .filter(has -> has)
+                  .count());
+      write(page.rows().get(i), contents.get(i), out, out::simple);
+      out.simple("values");
+      out.array(0);
+    }
+    out.simple("total_results");
+    out.integer(page.total());
+    out.simple("warning");
+    out.array(0);
+  }
+
+  private void write(Datum[] row, List<Datum> content, RespWriter out, Consumer<String> label) {
+    label.accept("id");
+    row[ResultPage.KEY].writeTo(out);
+    if (hasScores) {
+      label.accept("score");
+      out.real(row[ResultPage.SCORE].toNumber());
+    }
+    if (hasPayloads) {
+      label.accept("payload");
+      (definition.options().payloadField().isEmpty() ? Datum.None.MISSING : row[row.length - 1])
+          .writeTo(out);
+    }
+    if (hasSortKeys) {
+      label.accept("sortkey");
+      Datum key = row[ResultPage.SORT_KEY];
+      byte[] kind = Bytes.of(key instanceof Datum.Real ? "#" : "$");
+      (key instanceof Datum.None ? key : new Datum.Text(Bytes.concat(kind, key.toBytes())))
+          .writeTo(out);
+    }
+    if (hasContent) {
+      label.accept("extra_attributes");
+      out.map(content.size() / 2);
+      content.forEach(value -> value.writeTo(out));
+    }
+  }
+
+  /** The names and values that the reply shows of a row. */
+  private List<Datum> content(Datum[] row) {
+    List<Datum> content = new ArrayList<>();
+    for (int i = 0; i < names.size(); i++) {
+      add(Datum.of(names.get(i)), row[ResultPage.VALUES + i], content);
+    }
+    if (hasContent
+        && returned == null
+        && row[ResultPage.VALUES + names.size()] instanceof Datum.Items all) {
+      String payload = definition.options().payloadField();
+      for (int i = 0; i < all.items().size(); i += 2) {
+        String name = all.items().get(i).toString();
+        if (!names.contains(name) && (payload.isEmpty() || !payload.equals(name))) {
+          add(all.items().get(i), all.items().get(i + 1), content);
+        }
+      }
+    }
+    return content;
+  }
+
+  private void add(Datum name, Datum value, List<Datum> content) {
+    if (value != Datum.None.MISSING) {
+      content.add(name);
+      content.add(
+          markup.isUsed()
+              ? markup.apply(name.toString(), value, retrieval.queryWords(), call)
+              : value);
+    }
+  }
+}

@@ -1,0 +1,92 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.schema.IndexDefinition;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.search.schema.IndexOptions;
+import io.hydrion.module.search.text.Highlighter;
+import io.hydrion.protocol.CommandError;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** The options HIGHLIGHT and SUMMARIZE of FT.SEARCH. */
+final class SearchMarkup {
+  /** The fields that each is for. None stands for all TEXT attributes, and null for no field. */
+  private @Nullable List<String> highlighted;
+
+  private @Nullable List<String> summarized;
+  private Highlighter.Tags tags = new Highlighter.Tags("<b>", "</b>");
+  private int passages = 3;
+  private int words = 20;
+  private String separator = "... ";
+
+  /** Reads the next option, if it is one of these. */
+  boolean parse(StepArguments in, IndexDefinition definition) {
+    if (in.accept("HIGHLIGHT")) {
+      highlighted = fields(in, definition);
+      if (in.accept("TAGS")) {
+        tags = new Highlighter.Tags(in.next("HIGHLIGHT"), in.next("HIGHLIGHT"));
+      }
+      return true;
+    } else if (!in.accept("SUMMARIZE")) {
+      return false;
+    }
+    summarized = fields(in, definition);
+    while (true) {
+      if (in.accept("FRAGS")) {
+        passages = (int) Math.min(in.count("SUMMARIZE"), Integer.MAX_VALUE);
+      } else if (in.accept("LEN")) {
+        words = (int) Math.min(in.count("SUMMARIZE"), Integer.MAX_VALUE);
+      } else if (in.accept("SEPARATOR")) {
+        separator = in.next("SUMMARIZE");
+      } else {
+        return true;
+      }
+    }
+  }
+
+  private static List<String> fields(StepArguments in, IndexDefinition definition) {
+    Set<IndexOptions.Flag> flags = definition.options().flags();
+    if (flags.contains(IndexOptions.Flag.NOHL) || flags.contains(IndexOptions.Flag.NOOFFSETS)) {
+      throw new CommandError(
+          "Cannot use highlight/summarize because NOOFSETS was specified at index level");
+    }
+    return in.accept("FIELDS") ? in.counted("FIELDS") : List.of();
+  }
+
+  boolean isUsed() {
+    return highlighted != null || summarized != null;
+  }
+
+  /** What a reply shows of a field. */
+  Datum apply(String name, Datum value, Predicate<String> matches, QueryCall call) {
+    boolean isText =
+        call.definition.fields().stream()
+            .anyMatch(
+                field ->
+                    field.type() == IndexField.Type.TEXT
+                        && (field.name().equals(name) || field.path().equals(name)));
+    boolean highlights = covers(highlighted, name, isText);
+    boolean summarizes = covers(summarized, name, isText);
+    if (!(value instanceof Datum.Text) || !(highlights || summarizes)) {
+      return value;
+    }
+    Highlighter text =
+        new Highlighter(
+            value.toString(),
+            matches,
+            highlights ? tags : Highlighter.Tags.NONE,
+            call.work::reserve);
+    return Datum.of(
+        summarizes
+            ? text.summarize(new Highlighter.Summary(passages, words, separator))
+            : text.highlight());
+  }
+
+  private static boolean covers(@Nullable List<String> fields, String name, boolean isText) {
+    return fields != null && (fields.isEmpty() ? isText : fields.contains(name));
+  }
+}

@@ -1,0 +1,105 @@
+package io.hydrion.module.search.service;
+
+import static io.hydrion.config.DirectiveTypes.integer;
+
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.metrics.InfoSection;
+import io.hydrion.execution.metrics.MetricFamily;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.ServerModule;
+import io.hydrion.module.search.suggest.SuggestionDictionary;
+import io.hydrion.store.catalog.CatalogEntry;
+import io.hydrion.store.object.ModuleInput;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Indexes on hashes and JSON documents, as in Redis's query engine. */
+public final class SearchModule implements ServerModule {
+  public static final Directive<Integer> TIMEOUT =
+      integer("search-timeout", 0, Integer.MAX_VALUE, 500);
+  public static final Directive<Integer> DEFAULT_DIALECT =
+      integer("search-default-dialect", 1, 4, 1);
+  public static final Directive<Integer> MIN_PREFIX =
+      integer("search-min-prefix", 1, Integer.MAX_VALUE, 2);
+  public static final Directive<Integer> MAX_EXPANSIONS =
+      integer("search-max-prefix-expansions", 1, Integer.MAX_VALUE, 200);
+  public static final Directive<Integer> MAX_RESULTS =
+      integer("search-max-search-results", -1, Integer.MAX_VALUE, 1_000_000);
+  public static final Directive<Integer> CURSOR_MAX_IDLE =
+      integer("search-cursor-max-idle", 1, Integer.MAX_VALUE, 300_000);
+  public static final Directive<Integer> CURSOR_LIMIT =
+      integer("search-index-cursor-limit", 0, Integer.MAX_VALUE, 128);
+
+  private static final MetricFamily INDEXES =
+      MetricFamily.gauge("search_number_of_indexes", "Search indexes");
+  private static final MetricFamily BUILDING =
+      MetricFamily.gauge("search_indexing", "Search indexes that are being built");
+  private static final MetricFamily MEMORY =
+      MetricFamily.gauge("search_used_memory_indexes", "Bytes of all search indexes");
+  private static final MetricFamily CURSORS =
+      MetricFamily.gauge("search_cursors", "Open cursors of FT.AGGREGATE");
+
+  @Override
+  public String name() {
+    return "search";
+  }
+
+  @Override
+  public int version() {
+    return 8_04_00;
+  }
+
+  @Override
+  public List<ObjectType> types() {
+    return List.of(SuggestionDictionary.TYPE);
+  }
+
+  @Override
+  public List<CatalogEntry> readAux(ModuleInput aux) throws IOException {
+    Map<String, List<List<String>>> byIndex = new LinkedHashMap<>();
+    for (List<byte[]> command : RedisIndexDefinitions.commands(aux)) {
+      List<String> words = command.stream().map(Bytes::string).toList();
+      String index = words.get(words.getFirst().equals(IndexCatalog.ALIAS_ADD) ? 2 : 1);
+      byIndex.computeIfAbsent(index, name -> new ArrayList<>()).add(words);
+    }
+    return byIndex.entrySet().stream()
+        .map(each -> new CatalogEntry(0, each.getKey(), each.getValue()))
+        .toList();
+  }
+
+  @Override
+  public List<Directive<?>> directives() {
+    return Directive.declaredIn(SearchModule.class);
+  }
+
+  @Override
+  public List<String> directories(Settings settings) {
+    return List.of(GraphFiles.DIRECTORY);
+  }
+
+  @Override
+  public void load(ModuleContext context) {
+    Indexes indexes = new Indexes(context);
+    context.addCommands(new IndexCommands(context, indexes).table());
+    context.addCommands(new QueryCommands(context, indexes).table());
+    context.addCommands(SuggestionCommands.TABLE);
+    context.addHealthCheck(indexes::warning);
+    context.addInfo(
+        new InfoSection(
+            "Search",
+            InfoSection.Shown.BY_DEFAULT,
+            out -> {
+              List<LiveIndex> all = indexes.all();
+              out.put(INDEXES, context.server().keyspace().catalog().entries().size());
+              out.put(BUILDING, all.stream().filter(live -> live.progress() < 1).count());
+              out.put(MEMORY, all.stream().mapToLong(live -> live.index().size().total()).sum());
+              out.put(CURSORS, indexes.cursors().count(live -> true));
+            }));
+  }
+}

@@ -1,0 +1,73 @@
+package io.hydrion.module.search.service;
+
+import io.hydrion.module.search.aggregate.Datum;
+import io.hydrion.module.search.index.ByteColumn;
+import io.hydrion.module.search.index.Postings;
+import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.schema.IndexField;
+import io.hydrion.module.search.schema.IndexTerms;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.util.Bytes;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** FT.TAGVALS: the tags that at least one document has, in ascending order. */
+record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
+  static TagValuesJob parse(QueryCall call) {
+    call.requireWords(3);
+    IndexField field = call.definition.field(call.words.get(2));
+    if (field == null || field.type() != IndexField.Type.TAG) {
+      throw new CommandError(field == null ? "No such field" : "Not a tag field");
+    }
+    return new TagValuesJob(call, field);
+  }
+
+  @Override
+  public List<Datum[]> part() {
+    byte[] prefix = Bytes.of(IndexTerms.tags(field));
+    Set<Datum> tags = new HashSet<>();
+    for (SegmentView view : call.snapshot().segments()) {
+      ByteColumn terms = view.segment().terms();
+      for (int i = terms.ceiling(prefix); terms.startsWith(i, prefix); i++) {
+        Datum tag =
+            new Datum.Text(
+                Bytes.copy(
+                    terms.page(i),
+                    terms.offset(i) + prefix.length,
+                    terms.length(i) - prefix.length));
+        if (isUsed(view, i) && tags.add(tag)) {
+          call.work.reserve(3 * tag.heapBytes());
+        }
+      }
+    }
+    return tags.stream().map(tag -> new Datum[] {tag}).toList();
+  }
+
+  private boolean isUsed(SegmentView view, int term) {
+    Postings postings = view.segment().postings(term);
+    for (int document = -1; (document = postings.advance(document + 1)) != Postings.END; ) {
+      call.work.spend(10);
+      if (view.isLive(document) && call.includes(view.segment().documents().slot(document))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public Reply finish(List<List<Datum[]>> parts) {
+    Set<Datum> tags = new TreeSet<>(Datum::compare);
+    for (List<Datum[]> part : parts) {
+      for (Datum[] row : part) {
+        call.work.spend(30);
+        tags.add(row[0]);
+      }
+    }
+    return out -> {
+      out.set(tags.size());
+      tags.forEach(tag -> tag.writeTo(out));
+    };
+  }
+}

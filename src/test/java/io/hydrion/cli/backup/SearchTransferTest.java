@@ -1,0 +1,77 @@
+package io.hydrion.cli.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Test;
+
+/** Indexes in backups and imports. */
+class SearchTransferTest extends Deployments {
+  private static void run(Hydrion server, String... commands) {
+    for (String command : commands) {
+      assertThat(direct(server.port(), command)).as(command).matches("OK|\\d+");
+    }
+  }
+
+  private static String search(Hydrion server, String arguments) {
+    return direct(server.port(), "FT.SEARCH " + arguments + " NOCONTENT SORTBY t");
+  }
+
+  @Test
+  void backupOfAServer_isRestoredIntoACluster_andBack() throws Exception {
+    Hydrion source = server();
+    run(
+        source,
+        "FT.CREATE i SCHEMA t TEXT",
+        "FT.ALIASADD j i",
+        "FT.SYNUPDATE i g x y",
+        "HSET a t x",
+        "HSET b t y");
+    assertSucceeds(backup(source.port()));
+    List<Hydrion> nodes = cluster(2);
+    assertSucceeds(restore(nodes.getFirst().port()));
+    assertThat(search(nodes.getLast(), "j x")).isEqualTo("[2, a, b]");
+    Files.move(folder(), folder().resolveSibling("earlier"));
+    assertSucceeds(backup(nodes.getFirst().port()));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(search(target, "j x")).isEqualTo("[2, a, b]");
+  }
+
+  @Test
+  void import_bringsIndexes_andFollowsTheirChanges() throws Exception {
+    Hydrion source = server();
+    Hydrion target = server();
+    run(
+        source,
+        "FT.CREATE i PREFIX 1 a SCHEMA t TEXT",
+        "FT.CREATE old PREFIX 1 o SCHEMA t TEXT",
+        "HSET a t x g y",
+        "HSET o t x");
+    LiveImport tool =
+        new LiveImport(deployment(source.port()), deployment(target.port()), progress());
+    started.add(tool);
+    FutureTask<Boolean> result =
+        new FutureTask<>(
+            () -> {
+              tool.run(UserRules.Mode.ADD, 0);
+              return true;
+            });
+    Thread.startVirtualThread(result);
+    soon().until(() -> output().contains("press Enter") || result.isDone());
+    run(
+        source,
+        "FT.ALTER i SCHEMA ADD g TAG",
+        "_FT._ALIASADDIFNX j i",
+        "FT.DROPINDEX old DD",
+        "FT.CREATE new SCHEMA t TAG");
+    tool.finish();
+    assertThat(result.get()).isTrue();
+    assertThat(direct(target.port(), "FT._LIST")).isEqualTo("[i, new]");
+    assertThat(search(target, "j @g:{y}")).isEqualTo("[1, a]");
+    assertThat(search(target, "new *")).isEqualTo("[1, a]");
+  }
+}

@@ -1,0 +1,127 @@
+package io.hydrion.cluster;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.SearchModel;
+import io.hydrion.testing.TestSeed;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+
+class ClusterSearchTest extends TwoNodes {
+  /** With a clock that runs, nothing may expire. */
+  private static SearchModel model(Hydrion node) {
+    return new SearchModel(
+        TestSeed.get(),
+        false,
+        96,
+        words ->
+            words[0].contains("EXPIRE") || words[0].equals("SET")
+                ? null
+                : CommandTest.run(node.client(), words));
+  }
+
+  private SearchModel filled() {
+    SearchModel model = model(first);
+    model.write(100);
+    model.createIndex();
+    model.write(200);
+    return model;
+  }
+
+  @Test
+  void queriesOnAnyNode_coverAllShards() throws IOException {
+    filled().check(20);
+    model(second).check(20);
+    Hydrion late = join();
+    awaitReply(late, "FT._LIST", "idx");
+    model(late).check(5);
+    String count = call(first, "FT.SEARCH idx * LIMIT 0 0").replaceAll("\\D", "");
+    assertThat(call(second, "FT.INFO idx")).contains("num_docs, " + count + ",");
+    assertThat(call(second, "FT.PROFILE idx SEARCH QUERY * LIMIT 0 0"))
+        .startsWith("[[" + count + "], [Shards");
+    List<?> page =
+        (List<?>)
+            CommandTest.run(
+                first.client(), "FT.AGGREGATE idx * LOAD 1 @__key WITHCURSOR COUNT 1".split(" "));
+    assertThat(
+            call(first, "FT.CURSOR READ idx " + requireNonNull(page).getLast() + " COUNT 1000")
+                .split("__key", -1))
+        .hasSize(Integer.parseInt(count));
+    assertThat(call(first, "FT.HYBRID idx SEARCH run VSIM @v aaa>aaa>aaa>"))
+        .contains("{a}")
+        .contains("{b}");
+  }
+
+  @Test
+  void definitions_areShared_andOutliveAFlush() {
+    filled();
+    assertThat(call(second, "FT.CREATE idx SCHEMA a TAG")).isEqualTo("Index already exists");
+    assertThat(call(second, "FT.ALIASADD other idx")).isEqualTo("OK");
+    assertThat(call(first, "FLUSHALL")).isEqualTo("OK");
+    assertThat(call(first, "FT.SEARCH other *")).isEqualTo("[0]");
+    assertThat(call(first, "FT.DROPINDEX idx DD")).startsWith("ERR In a cluster");
+    assertThat(call(first, "FT.DROPINDEX idx")).isEqualTo("OK");
+    assertThat(call(second, "FT.SEARCH idx *")).isEqualTo("No such index idx");
+  }
+
+  @Test
+  void slotsThatMoveAsAWhole_areCoveredOnce() {
+    SearchModel model = filled();
+    for (String key : List.of("a", "d", "e")) {
+      startMove(key, second, first);
+      await()
+          .atMost(PATIENCE)
+          .pollInterval(Duration.ofMillis(1))
+          .until(
+              () -> {
+                model.write(3);
+                model.check(3);
+                return authority.topology().slots(id(first)).get(slot(key));
+              });
+    }
+    model.check(5);
+  }
+
+  @Test
+  void slotThatMovesKeyByKey_isCoveredOnce() {
+    assertThat(call(first, "FT.CREATE i SCHEMA n NUMERIC")).isEqualTo("OK");
+    List.of("{a}1 n 1", "{a}2 n 2", "b n 3").forEach(fields -> call(first, "HSET " + fields));
+    call(first, "CLUSTER SETSLOT " + slot("a") + " IMPORTING " + id(second));
+    call(second, "CLUSTER SETSLOT " + slot("a") + " MIGRATING " + id(first));
+    for (String keys : List.of("{a}1 0 5000", "{a}2 0 5000 COPY")) { // the second is on both nodes
+      assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " " + keys)).isEqualTo("OK");
+      assertThat(call(first, "FT.SEARCH i * NOCONTENT SORTBY n")).isEqualTo("[3, {a}1, {a}2, b]");
+      assertThat(call(second, "FT.SEARCH i * LIMIT 0 0")).isEqualTo("[3]");
+      assertThat(call(second, "FT.AGGREGATE i * GROUPBY 0 REDUCE SUM 1 @n AS s"))
+          .isEqualTo("[1, [s, 6]]");
+    }
+  }
+
+  @Test
+  void shardThatIsDown_failsTheQuery() {
+    filled();
+    second.close();
+    assertThat(call(first, "FT.SEARCH idx *")).matches("(CLUSTERDOWN|TRYAGAIN) .*");
+  }
+
+  @Test
+  void otherShards_checkTheUser_andTransactionsAreRefused() {
+    filled();
+    try (Jedis client = connect(first)) {
+      call(client, "MULTI");
+      call(client, "FT.SEARCH idx *");
+      assertThat(call(client, "EXEC")).contains("spans all shards");
+      assertThat(call(client, "ACL SETUSER u on nopass ~d:* +@all")).isEqualTo("OK");
+      assertThat(call(client, "AUTH u x")).isEqualTo("OK");
+      assertThat(call(client, "FT.SEARCH idx * LIMIT 0 0")).matches("\\[\\d+]");
+      assertThat(call(client, "FT.SEARCH idx * _part 1 0 x")).startsWith("Unknown argument");
+    }
+  }
+}

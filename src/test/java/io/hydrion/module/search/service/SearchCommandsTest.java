@@ -1,0 +1,228 @@
+package io.hydrion.module.search.service;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.config.Config;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.QuotedWords;
+import io.hydrion.util.time.Clock;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class SearchCommandsTest extends SearchServers {
+  private static final String DENIED =
+      "-NOPERM User does not have the required permissions to query the index";
+
+  /** Runs lines of a command, an arrow and its reply; three dots at its end stand for any rest. */
+  private static void play(HydrionClient client, String transcript) {
+    for (String line : transcript.lines().toList()) {
+      int arrow = line.lastIndexOf(" -> ");
+      String[] words =
+          requireNonNull(QuotedWords.split(line.substring(0, arrow))).toArray(String[]::new);
+      String expected = line.substring(arrow + 4);
+      String reply = String.valueOf(CommandTest.run(client, words));
+      if (expected.endsWith("...")) {
+        assertThat(reply).as(line).startsWith(expected.substring(0, expected.length() - 3));
+      } else {
+        assertThat(reply).as(line).isEqualTo(expected);
+      }
+    }
+  }
+
+  private static String resource(String name) throws IOException {
+    try (InputStream in =
+        requireNonNull(SearchCommandsTest.class.getResourceAsStream("/search/" + name))) {
+      return Bytes.string(in.readAllBytes());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"definitions", "queries", "json", "vectors"})
+  void transcript(String name) throws IOException {
+    play(start("a").client(), resource(name + ".txt"));
+  }
+
+  @Test
+  void transactionsAndScripts_seeTheirOwnWrites_andFinishABuild() {
+    HydrionClient client = start("a").client();
+    writeTexts(client, 0, 3000);
+    play(
+        client,
+        """
+        MULTI -> OK
+        %s -> QUEUED
+        HSET t:new text fresh -> QUEUED
+        FT.SEARCH texts fresh -> QUEUED
+        DEL t:0 -> QUEUED
+        FT.SEARCH texts all LIMIT 0 0 -> QUEUED
+        EXEC -> [OK, 1, [1, t:new, [text, fresh]], 1, [2999]]
+        EVAL "redis.call('HSET', KEYS[1], 'text', 'fresh too') return redis.call('FT.SEARCH', 'texts', 'fresh', 'RETURN', 1, 'text')" 1 t:x -> [2, t:new, [text, fresh], t:x, [text, fresh too]]
+        """
+            .formatted(TEXTS));
+  }
+
+  @Test
+  void query_waitsForABuild_andDropWithDocumentsIsLogged() {
+    Hydrion server = start("a", "appendonly yes");
+    HydrionClient client = server.client();
+    writeTexts(client, 0, 3000);
+    check(client, "HSET other text all", 1L);
+    check(client, TEXTS, "OK");
+    assertThat(total(client, "texts", "all")).isEqualTo(3000);
+    check(client, "FT.ALTER texts SCHEMA ADD n AS m TAG", "OK");
+    assertThat(total(client, "texts", "@m:{29*}")).isEqualTo(111);
+    check(client, "FT.SYNUPDATE texts g all every", "OK");
+    check(client, "FT.DROPINDEX texts DD", "OK");
+    check(client, "KEYS *", List.of("other"));
+    server.close();
+    play(start("a", "appendonly yes").client(), "KEYS * -> [other]\nFT._LIST -> []");
+  }
+
+  @Test
+  void timeout_isAnError() {
+    AtomicLong nanos = new AtomicLong();
+    Clock hurried =
+        new Clock() {
+          @Override
+          public long millis() {
+            return clock.millis();
+          }
+
+          @Override
+          public long micros() {
+            return clock.micros();
+          }
+
+          @Override
+          public long nanos() {
+            return nanos.addAndGet(1_000_000);
+          }
+        };
+    try (Hydrion server = Hydrion.start(Config.builder().port(0).dir(directory).build(), hurried)) {
+      check(server.client(), TEXTS, "OK");
+      writeTexts(server.client(), 0, 3000);
+      play(
+          server.client(),
+          """
+          FT.SEARCH texts all SORTBY text TIMEOUT 5 -> -Timeout limit was reached
+          FT.CONFIG SET TIMEOUT 5 -> OK
+          FT.AGGREGATE texts all LOAD 1 text -> -Timeout limit was reached
+          FT.SEARCH texts all SORTBY text LIMIT 0 1 NOCONTENT TIMEOUT 0 -> [3000, t:...
+          """);
+    }
+  }
+
+  @Test
+  void cursor_belongsToItsUser_skipsWhatHasGone_andEnds() {
+    Hydrion server = start("a", "search-index-cursor-limit 2");
+    HydrionClient client = server.client();
+    check(client, TEXTS, "OK");
+    writeTexts(client, 0, 5);
+    String open = "FT.AGGREGATE texts * LOAD 1 @n WITHCURSOR COUNT 2 MAXIDLE 1000";
+    List<?> first = (List<?>) requireNonNull(run(client, open));
+    assertThat(first.getFirst()).asString().endsWith("[n, 0], [n, 1]]");
+    Object second = ((List<?>) requireNonNull(run(client, open))).getLast();
+    HydrionClient other = server.newClient();
+    play(
+        other,
+        "ACL SETUSER u on nopass ~* +@all -> OK\nAUTH u x -> OK\nFT.CURSOR READ texts %s -> -Cursor not found..."
+            .formatted(second));
+    play(client, open + " -> -INDEX_CURSOR_LIMIT of 2...\nDEL t:2 -> 1\nPEXPIRE t:3 10 -> 1");
+    clock.advanceMillis(600);
+    play(
+        client,
+        "FT.CURSOR READ texts %1$s -> [[1, [n, 4]], 0]\nFT.CURSOR DEL texts %1$s -> -Cursor does not exist"
+            .formatted(first.getLast()));
+    clock.advanceMillis(600);
+    play(client, "FT.CURSOR READ texts %s -> -Cursor not found...".formatted(second));
+    soon()
+        .untilAsserted(
+            () -> assertThat(run(client, "INFO search")).asString().contains("search_cursors:0"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "~t:* ~u:*, true",
+    "~*, true",
+    "%R~?:*, true",
+    "~t:* (~u* +@all), true",
+    "~t:*, false",
+    "~t:* ~u:, false",
+    "~t:* ~u:1*, false",
+    "~t:* ~u:?*, false",
+    "~t:* %W~u:*, false",
+    "~t:* (~u:* +get), false",
+    "~t:* (~u:* +@all db=1), false",
+    "~t:* ~u[:*, false"
+  })
+  void user_needsAllKeysOfTheIndex(String rules, boolean isAllowed) {
+    HydrionClient client = start("a").client();
+    play(client, "FT.CREATE i PREFIX 2 t: u: SCHEMA g TAG -> OK\nFT.ALIASADD a i -> OK");
+    play(client, "ACL SETUSER u on nopass +@all " + rules + " -> OK\nAUTH u x -> OK");
+    for (String command :
+        List.of(
+            "SEARCH a *",
+            "AGGREGATE i *",
+            "TAGVALS i g",
+            "INFO i",
+            "ALIASDEL a",
+            "CREATE j PREFIX 1 u: SCHEMA g TAG",
+            "DROPINDEX i")) {
+      String reply = String.valueOf(run(client, "FT." + command));
+      assertThat(reply.startsWith("-") ? reply : "").as(command).isEqualTo(isAllowed ? "" : DENIED);
+    }
+  }
+
+  @Test
+  void dropWithDocuments_needsToWriteThem() {
+    play(
+        start("a").client(),
+        """
+        FT.CREATE i PREFIX 1 t: SCHEMA g TAG -> OK
+        ACL SETUSER u on nopass +@search +auth %%R~t:* -> OK
+        AUTH u x -> OK
+        FT.DROPINDEX i DD -> %s
+        FT.DROP i -> %1$s
+        FT.DROP i KEEPDOCS -> OK
+        """
+            .formatted(DENIED));
+  }
+
+  @Test
+  void indexes_belongToTheirDatabase_andNeedOneInMemory() {
+    play(
+        start("a").client(),
+        """
+        SELECT 3 -> OK
+        FT.CREATE i SCHEMA g TAG -> OK
+        HSET k g x -> 1
+        SELECT 0 -> OK
+        FT.SEARCH i * -> -No such index i
+        HSET j g x -> 1
+        MOVE j 3 -> 1
+        FLUSHDB -> OK
+        SELECT 3 -> OK
+        FT.SEARCH i * NOCONTENT -> [2, k, j]
+        STORE.CREATE cold ENGINE disk MAXMEMORY 16mb -> 1...
+        SELECT cold -> OK
+        FT.CREATE i SCHEMA g TAG -> -ERR A store with a disk cannot have indexes
+        STORE.CREATE warm -> ...
+        SELECT warm -> OK
+        FT.CREATE i SCHEMA g TAG -> OK
+        HSET k g x -> 1
+        STORE.ALTER warm ENGINE disk MAXMEMORY 16mb -> OK
+        HSET j g x -> 1
+        FT.SEARCH i * -> [2, k, [g, x], j, [g, x]]
+        """);
+  }
+}
