@@ -3,82 +3,58 @@ package io.hydrion.module.vectorset;
 import io.hydrion.util.Bytes;
 
 /**
- * The inner loops of distances, in plain Java, over the components from one index to before
- * another. On Java 25, {@code SimdKernels} overrides them with the Vector API.
+ * The inner loops of distances, in plain Java. {@code SimdKernels} overrides them on Java 25, with
+ * the same results to the last bit; {@link KernelChoice} has the ones to use.
  */
 class DistanceKernels {
-  private static final String VECTOR_API = "jdk.incubator.vector";
+  /** Floats are summed in blocks of this many components, two for each of eight lanes. */
+  static final int BLOCK = 16;
 
-  /** Chosen when the first distance is needed. */
-  private static final class Best {
-    static final DistanceKernels KERNELS = choose();
-  }
-
-  static DistanceKernels best() {
-    return Best.KERNELS;
-  }
-
-  /*
-   * With --add-modules, the JVM prints a warning and starts without its cached module graph. So the
-   * launcher only exports the package with which the JDK loads its own modules late.
-   */
-  private static DistanceKernels choose() {
-    String mode = System.getProperty("java.vm.info", "");
-    if (mode.contains("emulated-client") || mode.contains("interpreted")) {
-      return new DistanceKernels(); // without C2, the Vector API is far slower than plain loops
-    }
-    try {
-      if (ModuleLayer.boot().findModule(VECTOR_API).isEmpty()) {
-        Class.forName("jdk.internal.module.Modules")
-            .getMethod("loadModule", String.class)
-            .invoke(null, VECTOR_API);
-      }
-      return Class.forName(DistanceKernels.class.getPackageName() + ".SimdKernels")
-          .asSubclass(DistanceKernels.class)
-          .getDeclaredConstructor()
-          .newInstance();
-    } catch (ReflectiveOperationException | LinkageError e) {
-      return new DistanceKernels();
-    }
-  }
-
-  float dot(VectorType type, byte[] a, byte[] b, int from, int to) {
-    int i = from;
-    double sum = 0;
-    if (type == VectorType.FLOAT32) {
-      float even = 0;
-      float odd = 0;
-      for (; i + 4 <= to; i += 4) {
-        even += single(a, i) * single(b, i) + single(a, i + 2) * single(b, i + 2);
-        odd += single(a, i + 1) * single(b, i + 1) + single(a, i + 3) * single(b, i + 3);
-      }
-      sum = even + odd;
-    }
-    for (; i < to; i++) {
-      sum += type.get(a, i) * type.get(b, i);
+  /** The sum of the squared differences of the components, or else of their products. */
+  final float sum(boolean ofGaps, VectorType type, byte[] a, byte[] b, int dimensions) {
+    boolean hasBlocks =
+        type == VectorType.FLOAT32 || type == VectorType.FLOAT16 || type == VectorType.BFLOAT16;
+    int end = hasBlocks ? dimensions & -BLOCK : 0;
+    double sum = end == 0 ? 0 : sumOfBlocks(ofGaps, type, a, b, end);
+    for (int i = end; i < dimensions; i++) {
+      double x = type.get(a, i);
+      double y = type.get(b, i);
+      sum += ofGaps ? (x - y) * (x - y) : x * y;
     }
     return (float) sum;
   }
 
-  float squaredDistance(VectorType type, byte[] a, byte[] b, int from, int to) {
-    int i = from;
-    double sum = 0;
-    if (type == VectorType.FLOAT32) {
-      float even = 0;
-      float odd = 0;
-      for (; i + 4 <= to; i += 4) {
-        even += squaredGap(a, b, i) + squaredGap(a, b, i + 2);
-        odd += squaredGap(a, b, i + 1) + squaredGap(a, b, i + 3);
+  /** The same for the components before an index, which are whole blocks. */
+  float sumOfBlocks(boolean ofGaps, VectorType type, byte[] a, byte[] b, int end) {
+    int stride = type == VectorType.FLOAT32 ? 1 : 2;
+    int second = type == VectorType.FLOAT32 ? BLOCK / 2 : 1;
+    float[] lanes = new float[BLOCK / 2];
+    for (int block = 0; block < end; block += BLOCK) {
+      for (int lane = 0; lane < BLOCK / 2; lane++) {
+        int i = block + stride * lane;
+        lanes[lane] += term(ofGaps, type, a, b, i) + term(ofGaps, type, a, b, i + second);
       }
-      sum = even + odd;
     }
-    for (; i < to; i++) {
-      double gap = type.get(a, i) - type.get(b, i);
-      sum += gap * gap;
-    }
-    return (float) sum;
+    return ((lanes[0] + lanes[1]) + (lanes[2] + lanes[3]))
+        + ((lanes[4] + lanes[5]) + (lanes[6] + lanes[7]));
   }
 
+  private static float term(boolean ofGaps, VectorType type, byte[] a, byte[] b, int i) {
+    float x = component(type, a, i);
+    float y = component(type, b, i);
+    return ofGaps ? (x - y) * (x - y) : x * y;
+  }
+
+  /** As {@link VectorType#get}, without its switch. */
+  private static float component(VectorType type, byte[] vector, int i) {
+    return type == VectorType.FLOAT32
+        ? Float.intBitsToFloat(Bytes.getInt(vector, Float.BYTES * i))
+        : type == VectorType.FLOAT16
+            ? Float.float16ToFloat((short) Bytes.getShort(vector, 2 * i))
+            : Float.intBitsToFloat(Bytes.getShort(vector, 2 * i) << 16);
+  }
+
+  /** The inner product of the signed bytes from one index to before another. */
   int dotOfBytes(byte[] a, byte[] b, int from, int to) {
     int sum = 0;
     for (int i = from; i < to; i++) {
@@ -94,14 +70,5 @@ class DistanceKernels {
       count += Long.bitCount(Bytes.getLong(a, at) ^ Bytes.getLong(b, at));
     }
     return count;
-  }
-
-  private static float squaredGap(byte[] a, byte[] b, int i) {
-    float gap = single(a, i) - single(b, i);
-    return gap * gap;
-  }
-
-  private static float single(byte[] vector, int i) {
-    return Float.intBitsToFloat(Bytes.getInt(vector, Float.BYTES * i));
   }
 }

@@ -27,8 +27,8 @@ final class NodeView implements NodeReader, AutoCloseable {
   private final int entry;
   private final Map<Integer, Image> images = new ConcurrentHashMap<>();
 
-  /** Guarded by the table. */
-  private long imageBytes;
+  /** Only the table writes it. While it is 0, readers need not ask the map. */
+  private volatile long imageBytes;
 
   NodeView(NodeTable table, NodePage[] pages) {
     this.table = table;
@@ -59,7 +59,7 @@ final class NodeView implements NodeReader, AutoCloseable {
 
   private @Nullable Image image(int slot) {
     VarHandle.loadLoadFence();
-    return images.get(slot);
+    return imageBytes == 0 ? null : images.get(slot);
   }
 
   @Override

@@ -34,8 +34,9 @@ public enum Quantization {
     float norm = norm(components);
     float range = 0;
     for (int i = 0; this == Q8 && i < components.length; i++) {
-      range = Math.max(range, Math.abs(components[i] / norm));
+      range = Math.max(range, Math.abs(components[i]));
     }
+    range /= norm;
     float steps = range == 0 ? 0 : Byte.MAX_VALUE / range;
     byte[] vector = space(components.length).blank();
     for (int i = 0; i < components.length; i++) {

@@ -113,17 +113,17 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
   }
 
   private float dot(byte[] a, byte[] b) {
-    DistanceKernels kernels = DistanceKernels.best();
+    DistanceKernels kernels = KernelChoice.best();
     return type == VectorType.INT8
         ? (float) kernels.dotOfBytes(a, b, 0, dimensions)
-        : kernels.dot(type, a, b, 0, dimensions);
+        : kernels.sum(false, type, a, b, dimensions);
   }
 
   private float squaredDistance(byte[] a, byte[] b) {
-    DistanceKernels kernels = DistanceKernels.best();
+    DistanceKernels kernels = KernelChoice.best();
     return type == VectorType.INT8
         ? (float) (squares(a) + squares(b) - 2L * kernels.dotOfBytes(a, b, 0, dimensions))
-        : kernels.squaredDistance(type, a, b, 0, dimensions);
+        : kernels.sum(true, type, a, b, dimensions);
   }
 
   private static float scale(byte[] vector) {

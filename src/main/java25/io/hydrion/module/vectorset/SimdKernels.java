@@ -2,141 +2,113 @@ package io.hydrion.module.vectorset;
 
 import static jdk.incubator.vector.VectorOperators.ASHR;
 import static jdk.incubator.vector.VectorOperators.LSHL;
+import static jdk.incubator.vector.VectorOperators.LSHR;
 
 import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.IntVector;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
+import jdk.incubator.vector.VectorShuffle;
 import jdk.incubator.vector.VectorSpecies;
 
-/**
- * The kernels with the Vector API; the plain ones do what is left after the last whole register.
- * Narrow components are widened by shifts within their lanes, which needs no change of shape.
- */
+/** The kernels with the Vector API, on registers of 256 bits, or else of 128. */
 final class SimdKernels extends DistanceKernels {
-  private static final VectorSpecies<Byte> BYTES = ByteVector.SPECIES_PREFERRED;
+  /*
+   * No method of ours takes or returns a register: where the compiler does not inline one, each
+   * register becomes an object. Floats are added in the order of the plain kernels, so not by
+   * reduceLanes; narrow registers take the eight lanes in two parts.
+   */
+  private static final int LANES_BYTES = 32;
+  private static final VectorSpecies<Byte> BYTES =
+      ByteVector.SPECIES_PREFERRED.length() >= LANES_BYTES
+          ? ByteVector.SPECIES_256
+          : ByteVector.SPECIES_128;
   private static final VectorSpecies<Float> FLOATS = BYTES.withLanes(float.class);
+  private static final VectorSpecies<Integer> INTS = BYTES.withLanes(int.class);
   private static final int STEP = BYTES.length();
+  private static final VectorShuffle<Float> SWAP_1 = VectorShuffle.fromOp(FLOATS, i -> i ^ 1);
+  private static final VectorShuffle<Float> SWAP_2 = VectorShuffle.fromOp(FLOATS, i -> i ^ 2);
 
-  SimdKernels() throws InstantiationException {
-    if (STEP < 16) {
-      throw new InstantiationException("this processor has no vector registers");
-    }
-  }
-
-  @Override
-  float dot(VectorType type, byte[] a, byte[] b, int from, int to) {
-    int end = wholeSteps(type, from, to);
-    float sum =
-        end == from
-            ? 0
-            : type == VectorType.FLOAT32
-                ? dotOfSingles(a, b, 4 * from, 4 * end)
-                : dotOfHalves(type == VectorType.FLOAT16, a, b, 2 * from, 2 * end);
-    return end == to ? sum : sum + super.dot(type, a, b, end, to);
-  }
+  /** Makes the sum of two products of bytes, which is at least -32,512, an unsigned short. */
+  private static final short BIAS = 32_512;
 
   @Override
-  float squaredDistance(VectorType type, byte[] a, byte[] b, int from, int to) {
-    int end = wholeSteps(type, from, to);
-    float sum =
-        end == from
-            ? 0
-            : type == VectorType.FLOAT32
-                ? distanceOfSingles(a, b, 4 * from, 4 * end)
-                : distanceOfHalves(type == VectorType.FLOAT16, a, b, 2 * from, 2 * end);
-    return end == to ? sum : sum + super.squaredDistance(type, a, b, end, to);
-  }
-
-  /** Where the part ends that the loops of this class can do. */
-  private static int wholeSteps(VectorType type, int from, int to) {
-    boolean isFloat =
-        type == VectorType.FLOAT32 || type == VectorType.FLOAT16 || type == VectorType.BFLOAT16;
-    return isFloat ? to - (to - from) % (STEP / 2) : from;
-  }
-
-  private static float dotOfSingles(byte[] a, byte[] b, int from, int to) {
-    FloatVector even = FloatVector.zero(FLOATS);
-    FloatVector odd = even;
-    for (int at = from; at < to; at += 2 * STEP) {
-      even = even.add(singles(a, at).mul(singles(b, at)));
-      odd = odd.add(singles(a, at + STEP).mul(singles(b, at + STEP)));
-    }
-    return sum(even.add(odd));
-  }
-
-  private static float distanceOfSingles(byte[] a, byte[] b, int from, int to) {
-    FloatVector even = FloatVector.zero(FLOATS);
-    FloatVector odd = even;
-    for (int at = from; at < to; at += 2 * STEP) {
-      FloatVector first = singles(a, at).sub(singles(b, at));
-      FloatVector second = singles(a, at + STEP).sub(singles(b, at + STEP));
-      even = even.add(first.mul(first));
-      odd = odd.add(second.mul(second));
-    }
-    return sum(even.add(odd));
-  }
-
-  private static float dotOfHalves(boolean isIeee, byte[] a, byte[] b, int from, int to) {
-    FloatVector sums = FloatVector.zero(FLOATS);
-    for (int at = from; at < to; at += STEP) {
-      FloatVector low = halves(isIeee, a, at, 16).mul(halves(isIeee, b, at, 16));
-      sums = sums.add(low.add(halves(isIeee, a, at, 0).mul(halves(isIeee, b, at, 0))));
-    }
-    return sum(sums);
-  }
-
-  private static float distanceOfHalves(boolean isIeee, byte[] a, byte[] b, int from, int to) {
-    FloatVector sums = FloatVector.zero(FLOATS);
-    for (int at = from; at < to; at += STEP) {
-      FloatVector low = halves(isIeee, a, at, 16).sub(halves(isIeee, b, at, 16));
-      FloatVector high = halves(isIeee, a, at, 0).sub(halves(isIeee, b, at, 0));
-      sums = sums.add(low.mul(low).add(high.mul(high)));
-    }
-    return sum(sums);
-  }
-
-  @Override
-  int dotOfBytes(byte[] a, byte[] b, int from, int to) {
-    IntVector sums = IntVector.zero(IntVector.SPECIES_PREFERRED);
-    int at = from;
-    for (; at <= to - STEP; at += STEP) {
-      ShortVector x = ByteVector.fromArray(BYTES, a, at).reinterpretAsShorts();
-      ShortVector y = ByteVector.fromArray(BYTES, b, at).reinterpretAsShorts();
-      ShortVector low =
-          x.lanewise(LSHL, 8).lanewise(ASHR, 8).mul(y.lanewise(LSHL, 8).lanewise(ASHR, 8));
-      ShortVector high = x.lanewise(ASHR, 8).mul(y.lanewise(ASHR, 8));
-      // The sum of two products is from -32,512 to 32,768: one less fits into a short.
-      IntVector pairs = low.add(high).sub((short) 1).reinterpretAsInts();
-      sums = sums.add(pairs.lanewise(ASHR, 16).add(pairs.lanewise(LSHL, 16).lanewise(ASHR, 16)));
-    }
-    return sums.reduceLanes(VectorOperators.ADD) + (at - from) / 2 + super.dotOfBytes(a, b, at, to);
-  }
-
-  private static FloatVector singles(byte[] vector, int at) {
-    return ByteVector.fromArray(BYTES, vector, at).reinterpretAsFloats();
-  }
-
-  /** Every other finite FLOAT16 or BFLOAT16: those that a shift brings to the top of a lane. */
-  private static FloatVector halves(boolean isIeee, byte[] vector, int at, int shift) {
-    return ByteVector.fromArray(BYTES, vector, at)
-        .reinterpretAsInts()
-        .lanewise(LSHL, shift)
-        .lanewise(ASHR, isIeee ? 3 : 0)
-        .and(isIeee ? 0x8fffe000 : 0xffff0000)
-        .reinterpretAsFloats()
-        .mul(isIeee ? 0x1p112f : 1);
-  }
-
-  /** The order of {@code reduceLanes} changes when it is compiled, and so would a distance. */
-  private static float sum(FloatVector lanes) {
-    float[] each = new float[FLOATS.length()];
-    lanes.intoArray(each, 0);
+  float sumOfBlocks(boolean ofGaps, VectorType type, byte[] a, byte[] b, int end) {
     float sum = 0;
-    for (int i = 0; i < each.length; i += 4) {
-      sum += (each[i] + each[i + 1]) + (each[i + 2] + each[i + 3]);
+    for (int part = 0; part < LANES_BYTES; part += STEP) {
+      sum +=
+          type == VectorType.FLOAT32
+              ? sumOfSingles(ofGaps, a, b, part, 4 * end)
+              : sumOfHalves(ofGaps, type == VectorType.FLOAT16, a, b, part, 2 * end);
     }
     return sum;
+  }
+
+  private static float sumOfSingles(boolean ofGaps, byte[] a, byte[] b, int from, int to) {
+    FloatVector sums = FloatVector.zero(FLOATS);
+    for (int at = from; at < to; at += 2 * LANES_BYTES) {
+      FloatVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsFloats();
+      FloatVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsFloats();
+      FloatVector x1 = ByteVector.fromArray(BYTES, a, at + LANES_BYTES).reinterpretAsFloats();
+      FloatVector y1 = ByteVector.fromArray(BYTES, b, at + LANES_BYTES).reinterpretAsFloats();
+      if (ofGaps) {
+        x0 = y0 = x0.sub(y0);
+        x1 = y1 = x1.sub(y1);
+      }
+      sums = sums.add(x0.mul(y0).add(x1.mul(y1)));
+    }
+    sums = sums.add(sums.rearrange(SWAP_1));
+    sums = sums.add(sums.rearrange(SWAP_2));
+    return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
+  }
+
+  /** A lane has two finite FLOAT16 or BFLOAT16. At its top, each of them can become a float. */
+  private static float sumOfHalves(
+      boolean ofGaps, boolean isIeee, byte[] a, byte[] b, int from, int to) {
+    int shift = isIeee ? 3 : 0; // a float's exponent has this many more bits
+    int mask = isIeee ? 0x8fffe000 : 0xffff0000;
+    float bias = isIeee ? 0x1p112f : 1;
+    FloatVector sums = FloatVector.zero(FLOATS);
+    for (int at = from; at < to; at += LANES_BYTES) {
+      IntVector i0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsInts();
+      IntVector j0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsInts();
+      IntVector i1 = i0.lanewise(LSHL, 16);
+      IntVector j1 = j0.lanewise(LSHL, 16);
+      FloatVector x0 = i0.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector y0 = j0.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector x1 = i1.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector y1 = j1.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      if (ofGaps) {
+        x0 = y0 = x0.sub(y0);
+        x1 = y1 = x1.sub(y1);
+      }
+      sums = sums.add(x0.mul(y0).add(x1.mul(y1)));
+    }
+    sums = sums.add(sums.rearrange(SWAP_1));
+    sums = sums.add(sums.rearrange(SWAP_2));
+    return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
+  }
+
+  /** The upper byte of a short keeps its sign in a shift. Loads one byte later get the others. */
+  @Override
+  int dotOfBytes(byte[] a, byte[] b, int from, int to) {
+    IntVector both = IntVector.zero(INTS);
+    IntVector upper = both;
+    int at = from;
+    for (; at <= to - STEP; at += STEP) { // it covers the bytes from at + 1 to at + STEP
+      ShortVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsShorts();
+      ShortVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsShorts();
+      ShortVector x1 = ByteVector.fromArray(BYTES, a, at + 1).reinterpretAsShorts();
+      ShortVector y1 = ByteVector.fromArray(BYTES, b, at + 1).reinterpretAsShorts();
+      ShortVector odd = x0.lanewise(ASHR, 8).mul(y0.lanewise(ASHR, 8));
+      ShortVector even = x1.lanewise(ASHR, 8).mul(y1.lanewise(ASHR, 8));
+      IntVector pairs = odd.add(even).add(BIAS).reinterpretAsInts();
+      both = both.add(pairs);
+      upper = upper.add(pairs.lanewise(LSHR, 16));
+    }
+    int sum = both.sub(upper.lanewise(LSHL, 16)).add(upper).reduceLanes(VectorOperators.ADD);
+    sum += a[from] * b[from] - a[at] * b[at]; // a vector goes on after its components
+    return sum - (at - from) / 2 * BIAS + super.dotOfBytes(a, b, at, to);
   }
 }

@@ -34,10 +34,28 @@ class VectorSpaceTest {
           .isCloseTo(sums[1] + sums[2] - 2 * sums[0], within(error));
       assertThat(distance(l2, VectorMetric.IP, a, b)).isCloseTo(1 - sums[0], within(error));
       assertThat(distance(l2, VectorMetric.COSINE, a, b)).isCloseTo(1 - cosine, within(1e-5));
-      assertThat((double) new DistanceKernels().dot(type, a, b, 0, dimensions))
-          .isCloseTo(sums[0], within(error));
       assertThat(l2.fromBlob(ByteBuffer.wrap(a, 0, l2.blobBytes()))).isEqualTo(a);
     }
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"FLOAT32", "FLOAT16", "BFLOAT16", "INT8"})
+  void vectorApi_givesTheSameBitsAsPlainLoops(VectorType type) {
+    Random random = new Random(TestSeed.get());
+    DistanceKernels plain = new DistanceKernels();
+    DistanceKernels simd = KernelChoice.load();
+    assertThat(simd.getClass() != plain.getClass()).isEqualTo(KernelChoice.mayLoad());
+    for (int n : new int[] {1, 16, 31, 32, 33, 64, 131, 384}) {
+      VectorSpace space = new VectorSpace(type, n, VectorMetric.L2);
+      byte[] a = space.fromNumbers(numbers(type, n, random));
+      byte[] b = space.fromNumbers(numbers(type, n, random));
+      assertThat(simd.sum(true, type, a, b, n)).isEqualTo(plain.sum(true, type, a, b, n));
+      assertThat(simd.sum(false, type, a, b, n)).isEqualTo(plain.sum(false, type, a, b, n));
+      assertThat(simd.dotOfBytes(a, b, 0, n)).isEqualTo(plain.dotOfBytes(a, b, 0, n));
+    }
+    byte[] least = new byte[72];
+    Arrays.fill(least, Byte.MIN_VALUE);
+    assertThat(simd.dotOfBytes(least, least, 0, 64)).isEqualTo(64 * 128 * 128);
   }
 
   private static double distance(VectorSpace like, VectorMetric metric, byte[] a, byte[] b) {
@@ -80,10 +98,13 @@ class VectorSpaceTest {
 
   @Test
   void zeroAndOverflow_giveNoNaN() {
-    VectorSpace space = new VectorSpace(VectorType.FLOAT32, 4, VectorMetric.COSINE);
-    byte[] huge = space.fromNumbers(3e38, 3e38, 0, 0);
-    assertThat(space.distance(space.fromNumbers(0, 0, 0, 0), huge)).isEqualTo(1);
-    assertThat(distance(space, VectorMetric.IP, huge, space.fromNumbers(3e38, -3e38, 0, 0)))
-        .isInfinite();
+    VectorSpace space = new VectorSpace(VectorType.FLOAT32, 16, VectorMetric.COSINE);
+    double[] numbers = new double[16];
+    byte[] zero = space.fromNumbers(numbers);
+    Arrays.fill(numbers, 3e38);
+    byte[] huge = space.fromNumbers(numbers);
+    numbers[0] = -3e38;
+    assertThat(space.distance(zero, huge)).isEqualTo(1);
+    assertThat(distance(space, VectorMetric.IP, huge, space.fromNumbers(numbers))).isInfinite();
   }
 }
