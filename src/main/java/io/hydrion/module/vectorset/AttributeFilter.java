@@ -67,7 +67,9 @@ public final class AttributeFilter {
     if (attribute == null) {
       return false;
     }
-    spend.accept((length + (long) attribute.length * (1 + operators / 4)) / CHARACTERS_PER_STEP);
+    spend.accept(
+        (length + (long) Math.min(attribute.length, ATTRIBUTE_MAX) * (1 + operators / 4))
+            / CHARACTERS_PER_STEP);
     Object[] values = new Object[fields.size()];
     return (fields.isEmpty() || read(attribute, values))
         && FilterOperator.isTrue(root.evaluate(values));

@@ -46,6 +46,7 @@ final class AttributeFilterParser {
   }
 
   private @Nullable FilterOperator operator(int precedenceMin) {
+    skipBlanks();
     int from = at;
     for (FilterOperator operator : FilterOperator.values()) {
       if (operator.spellings.stream().anyMatch(this::skip)) {
@@ -122,11 +123,15 @@ final class AttributeFilterParser {
     throw errorNear(from);
   }
 
-  /** Skips blanks, and then a token if it comes next. */
-  private boolean skip(String token) {
+  private void skipBlanks() {
     while (at < text.length() && Character.isWhitespace(text.charAt(at))) {
       at++;
     }
+  }
+
+  /** Skips blanks, and then a token if it comes next. */
+  private boolean skip(String token) {
+    skipBlanks();
     int end = at + token.length();
     boolean comes =
         text.startsWith(token, at)

@@ -19,7 +19,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -76,7 +75,11 @@ class VectorSetCopiesTest extends StoreServers {
     HydrionClient client = start("a", "rdb-key-save-delay 20000").client();
     commands.run(client, 400);
     KEYS.forEach(
-        key -> run(client, "VSETATTR %s %s %s".formatted(key, run(client, "VRANDMEMBER " + key), "x".repeat(600_000))));
+        key ->
+            run(
+                client,
+                "VSETATTR %s %s %s"
+                    .formatted(key, run(client, "VRANDMEMBER " + key), "x".repeat(600_000))));
     Object digests = run(client, DIGESTS);
     run(client, "BGSAVE");
     commands.run(client, 600);
@@ -93,7 +96,8 @@ class VectorSetCopiesTest extends StoreServers {
     int refused = 0;
     for (int i = 0; i < TestEffort.times(400); i++) {
       byte[] payload = Bytes.of((String) run(client, "DUMP " + KEYS.get(i % KEYS.size())));
-      payload[10 + random.nextInt(payload.length - 20)] = (byte) random.nextInt(random.nextBoolean() ? 20 : 256);
+      payload[10 + random.nextInt(payload.length - 20)] =
+          (byte) random.nextInt(random.nextBoolean() ? 20 : 256);
       Bytes.putLong(payload, payload.length - 8, Crc64.update(0, payload, 0, payload.length - 8));
       Object reply = CommandTest.run(client, "RESTORE", "v", "0", Bytes.string(payload), "REPLACE");
       if (!"OK".equals(reply)) {
@@ -104,7 +108,8 @@ class VectorSetCopiesTest extends StoreServers {
       List<?> names = (List<?>) run(client, "VRANDMEMBER v 1000");
       for (Object name : names) {
         assertThat(CommandTest.run(client, "VEMB", "v", (String) name)).isInstanceOf(List.class);
-        assertThat(CommandTest.run(client, "VSIM", "v", "ELE", (String) name, "WITHSCORES")).isInstanceOf(List.class);
+        assertThat(CommandTest.run(client, "VSIM", "v", "ELE", (String) name, "WITHSCORES"))
+            .isInstanceOf(List.class);
         assertThat(CommandTest.run(client, "VREM", "v", (String) name)).isEqualTo(1L);
       }
     }
@@ -135,17 +140,27 @@ class VectorSetCopiesTest extends StoreServers {
         String command = commands.next();
         assertThat(redis.call(command.split(" "))).containsExactly("" + run(client, command));
       }
-      for (String key : KEYS) { // it finds its way along our links
-        String name = (String) run(client, "VRANDMEMBER " + key);
-        assertThat(redis.call("VSIM", key, "ELE", name)).contains(name);
-      }
+      assertMostFindThemselves(client, search -> redis.call(search.split(" ")));
       assertThat(redis.call("SAVE")).containsExactly("OK");
     }
     HydrionClient reader = start("b", "save 3600 1").client();
     check(reader, DIGESTS, run(client, DIGESTS));
+    assertMostFindThemselves(client, search -> (List<?>) run(reader, search));
+  }
+
+  private interface Searcher {
+    List<?> call(String search) throws IOException;
+  }
+
+  /** Without the other server's links, a walk would find next to nothing. */
+  private static void assertMostFindThemselves(HydrionClient client, Searcher searcher)
+      throws IOException {
     for (String key : KEYS) {
-      String name = (String) run(reader, "VRANDMEMBER " + key);
-      assertThat(run(reader, "VSIM " + key + " ELE " + name + " EF 30")).asString().contains(name);
+      int found = 0;
+      for (Object name : (List<?>) run(client, "VRANDMEMBER " + key + " 100")) {
+        found += searcher.call("VSIM " + key + " ELE " + name + " EF 30").contains(name) ? 1 : 0;
+      }
+      assertThat(found).as(key).isGreaterThan(80);
     }
   }
 }
