@@ -1,4 +1,4 @@
-"""Vector search beside Redis 8, on Fashion-MNIST (Debian: dataset-fashion-mnist).
+"""Vector sets beside Redis 8, and search indexes, on Fashion-MNIST and WordNet (Debian: dataset-fashion-mnist, wordnet-base).
 
 A scenario is a function in SCENARIOS. It gets the options and the running servers, leaves them empty, and
 returns a section of the report."""
@@ -7,7 +7,11 @@ import array
 import contextlib
 import gzip
 import pathlib
+import random
+import re
+import tempfile
 import threading
+import time
 
 from common import Server, alternate, commands, cores, encode, fail, median, read_reply, report, say, spread, table
 
@@ -89,16 +93,109 @@ def vector_sets(a, servers):
             " against an exact search without quantization.\n\n" + table(["commands a second", "Redis", "Hydrion", "ratio", "target", ""], rows))
 
 
-SCENARIOS = {"vector-sets": vector_sets}
+def glosses(a):
+    """WordNet's definitions, with their examples."""
+    paths = [pathlib.Path(a.wordnet) / f"data.{kind}" for kind in ("noun", "verb", "adj", "adv")]
+    if not paths[0].exists():
+        fail(f"needs {paths[0]} (Debian: apt-get install wordnet-base)")
+    return [line.partition(b"|")[2].strip() for path in paths for line in path.read_bytes().splitlines() if not line.startswith(b" ")]
+
+
+def figure(server, name):
+    info = server.call("FT.INFO", "i")
+    return float(info[info.index(name) + 1])
+
+
+def settle(server):
+    """Waits until the index is built, linked and merged."""
+    while figure(server, "indexing") or figure(server, "cleaning"):
+        time.sleep(0.02)
+
+
+def judged(case, value, target, form):
+    return [case, form % value, form % target, "ok" if value <= target else "MISS"]
+
+
+def text_index(a, servers):
+    hydrion, texts, pick = servers[-1], glosses(a), random.Random(1)
+    writes = [("HSET", f"g:{i}", "gloss", text) for i, text in enumerate(texts)]
+    words = [found for text in pick.sample(texts, 20_000) if len(found := re.findall(rb"[a-z]{4,}", text)) > 1]
+    queries = [("FT.SEARCH", "i", b" ".join(pick.sample(found, 2))) for found in words]
+    write_us, query_us = [], []
+    for _ in range(1 + min(a.rounds, 3)):  # the first warms up
+        hydrion.call("FLUSHALL")
+        hydrion.call("FT.CREATE", "i", "SCHEMA", "gloss", "TEXT")
+        before = hydrion.cpu_ns()
+        pipeline(hydrion, writes)
+        settle(hydrion)
+        write_us.append((hydrion.cpu_ns() - before) / 1e3 / len(writes))
+        query_us.append(1e6 / pipeline(hydrion, queries)[1])
+    size = figure(hydrion, "total_index_memory_sz_mb")
+    hydrion.call("FLUSHALL")
+    rows = [judged("an indexed HSET, with its share of the merges", median(write_us[1:]), 20, "%.1f"),
+            judged("two words of a gloss: the ten best, with their contents", median(query_us[1:]), 100, "%.1f")]
+    return (f"## A text index\n{len(texts):,} glosses of WordNet, whose index takes {size:.1f} MiB.\n\n"
+            + table(["µs of CPU", "Hydrion", "target", ""], rows))
+
+
+def unpinned(directory=None, *args):
+    return Server("hydrion", commands()["hydrion"], directory=directory, args=("--bind", "127.0.0.1", *args))
+
+
+def build(a, _):
+    texts, waits_ms, builds_s = glosses(a), [], []
+    with unpinned() as server:
+        pipeline(server, [("HSET", f"g:{i}", "gloss", text) for i, text in enumerate(texts)] + [("GET", "k")] * 50_000)
+        for _ in range(3):
+            server.call("FT.CREATE", "i", "SCHEMA", "gloss", "TEXT")
+            began = time.perf_counter()
+            while figure(server, "indexing"):
+                for _ in range(20):
+                    sent = time.perf_counter()
+                    server.call("GET", f"k{len(waits_ms)}")
+                    waits_ms.append((time.perf_counter() - sent) * 1e3)
+                    time.sleep(0.0005)
+            builds_s.append(time.perf_counter() - began)
+            server.call("FT.DROPINDEX", "i")
+    waits_ms.sort()
+    return (f"## GET during a build\nThree builds over {len(texts):,} glosses, of {median(builds_s):.1f} s each, on all cores. The slowest of"
+            f" {len(waits_ms):,} GETs took {waits_ms[-1]:.1f} ms.\n\n"
+            + table(["ms", "Hydrion", "target", ""], [judged("p99", waits_ms[len(waits_ms) * 99 // 100], 5, "%.2f")]))
+
+
+def restart(a, _):
+    vectors = images(a, "train", a.size) + images(a, "t10k", a.size // 6)
+    with tempfile.TemporaryDirectory(prefix="bench-search-") as directory:
+        with unpinned(directory) as server:
+            pipeline(server, [("HSET", f"v:{i}", "v", vector) for i, vector in enumerate(vectors)])
+            began = time.monotonic()
+            server.call("FT.CREATE", "i", "SCHEMA", "v", "VECTOR", "HNSW", 6, "TYPE", "FLOAT32", "DIM", PIXELS, "DISTANCE_METRIC", "L2")
+            settle(server)
+            build_s = time.monotonic() - began
+            server.call("SAVE")
+        with Server("hydrion", commands()["hydrion"], directory=directory, args=("--bind", "127.0.0.1"), is_cold=True) as server:
+            settle(server)
+            restart_s = time.monotonic() - server.started_s
+            if figure(server, "num_docs") != len(vectors):
+                fail("the restart has lost documents")
+            index_s = restart_s - server.first_pong_s
+    rows = [["FT.CREATE, until all vectors are linked", f"{build_s:.1f}", "", ""],
+            judged("from the start of the process until then", restart_s, build_s / 10, "%.1f"),
+            ["of that, after the keys were loaded", f"{index_s:.1f}", "", ""]]
+    return f"## A restart\nAn HNSW index of {len(vectors):,} images, on all cores.\n\n" + table(["seconds", "Hydrion", "target", ""], rows)
+
+
+SCENARIOS = {"vector-sets": vector_sets, "text": text_index, "build": build, "restart": restart}
 
 
 def main():
     p = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     p.add_argument("scenarios", nargs="*", help=f"some of {', '.join(SCENARIOS)} (default: all)")
-    p.add_argument("--size", type=int, default=60_000, help="how many vectors (default: all 60,000)")
+    p.add_argument("--size", type=int, default=60_000, help="how many vectors (default: all 60,000); a restart has a sixth more")
     p.add_argument("--queries", type=int, default=500)
     p.add_argument("--rounds", type=int, default=6)
     p.add_argument("--data", default="/usr/share/datasets/fashion-mnist", help="the folder of Fashion-MNIST")
+    p.add_argument("--wordnet", default="/usr/share/wordnet", help="the folder of WordNet's data files")
     p.add_argument("--out", help="write the report there (default: results/search.md, after all scenarios)")
     a = p.parse_args()
     if unknown := set(a.scenarios) - set(SCENARIOS):
@@ -106,7 +203,7 @@ def main():
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Server(name, command, core=cores()[0], args=("--bind", "127.0.0.1")))
                    for name, command in commands().items()]
-        if servers[0].call("COMMAND", "INFO", "VADD") == [None]:
+        if "vector-sets" in (a.scenarios or SCENARIOS) and servers[0].call("COMMAND", "INFO", "VADD") == [None]:
             fail(f"{servers[0].label} has no vector sets: set REDIS_CMD to a Redis 8 (see src/test/compat/reference)")
         sections = [SCENARIOS[name](a, servers) for name in a.scenarios or SCENARIOS]
         intro = ("Each server on one core, with its commands in a pipeline. Rates are for a second of the server's CPU time:"

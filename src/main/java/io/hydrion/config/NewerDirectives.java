@@ -87,7 +87,7 @@ final class NewerDirectives {
     return row(name, new ListKinds.Addresses(), byDefault, value -> value);
   }
 
-  /** Whether a name is one of Redis's search or time series, which have dozens. */
+  /** Whether a name that we lack is one of Redis's search or time series, which have dozens. */
   static boolean isOfMissingModule(String name) {
     return name.startsWith("search-") || name.startsWith("ts-");
   }

@@ -163,6 +163,20 @@ public final class Keyspace {
     }
   }
 
+  /** As {@link #underLock}; false if it has not run, because the lock was held for so long. */
+  public boolean tryUnderLock(int slot, long waitNanos, Runnable task) {
+    Shard shard = shardOfSlot(slot);
+    if (!shard.tryLock() && !shard.tryLock(waitNanos)) {
+      return false;
+    }
+    try {
+      task.run();
+      return true;
+    } finally {
+      shard.unlock();
+    }
+  }
+
   /** Deletes all keys, stores and definitions; the locks of all shards are held. */
   public void clear() {
     markIncomplete();

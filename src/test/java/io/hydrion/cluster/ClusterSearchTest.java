@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
 import io.hydrion.testing.SearchModel;
 import io.hydrion.testing.TestSeed;
@@ -15,6 +16,11 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
 class ClusterSearchTest extends TwoNodes {
+  @Override
+  Config.Builder configure(Config.Builder config) {
+    return config.set("search-timeout", "0");
+  }
+
   /** With a clock that runs, nothing may expire. */
   private static SearchModel model(Hydrion node) {
     return new SearchModel(
@@ -54,9 +60,8 @@ class ClusterSearchTest extends TwoNodes {
             call(first, "FT.CURSOR READ idx " + requireNonNull(page).getLast() + " COUNT 1000")
                 .split("__key", -1))
         .hasSize(Integer.parseInt(count));
-    assertThat(call(first, "FT.HYBRID idx SEARCH run VSIM @v aaa>aaa>aaa>"))
-        .contains("{a}")
-        .contains("{b}");
+    assertThat(call(first, "FT.HYBRID idx SEARCH * VSIM @v aaa>aaa>aaa> COMBINE RRF 2 WINDOW 99"))
+        .startsWith("[total_results, " + count + ",");
   }
 
   @Test

@@ -78,7 +78,7 @@ class ForeignDirectivesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"log-format, json", "search-timeout, 500", "ts-num-threads, 3", "rdma-port, 6379"})
+  @CsvSource({"log-format, json", "search-workers, 4", "ts-num-threads, 3", "rdma-port, 6379"})
   void missingFeature_isAWarning(String name, String value) {
     Config config = Config.builder().set(name, value).build();
     assertThat(config.warnings()).singleElement().asString().contains(name);

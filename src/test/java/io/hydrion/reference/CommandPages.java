@@ -40,17 +40,18 @@ final class CommandPages {
           Map.entry("vectorset", "Vector set"));
 
   private static final Map<String, String> GUIDES =
-      Map.of(
-          "bloom", "guides/sketches",
-          "cuckoo", "guides/sketches",
-          "cms", "guides/sketches",
-          "tdigest", "guides/sketches",
-          "topk", "guides/sketches",
-          "vectorset", "guides/vector-sets",
-          "cluster", "operate/cluster",
-          "event", "guides/events",
-          "json", "guides/json",
-          "table", "guides/tables");
+      Map.ofEntries(
+          Map.entry("bloom", "guides/sketches"),
+          Map.entry("cuckoo", "guides/sketches"),
+          Map.entry("cms", "guides/sketches"),
+          Map.entry("tdigest", "guides/sketches"),
+          Map.entry("topk", "guides/sketches"),
+          Map.entry("vectorset", "guides/vector-sets"),
+          Map.entry("search", "guides/search"),
+          Map.entry("cluster", "operate/cluster"),
+          Map.entry("event", "guides/events"),
+          Map.entry("json", "guides/json"),
+          Map.entry("table", "guides/tables"));
 
   private final Map<String, List<CommandSpec>> groups = new TreeMap<>();
   private final Map<String, Example> examples = Examples.read();

@@ -84,7 +84,7 @@ final class ConfigurationPages {
         .paragraph(names(Support.REFUSED))
         .heading(3, "Ignored with a warning")
         .paragraph(
-            "These ask for a feature that Hydrion lacks. So do `search-*`, `ts-*`,"
+            "These ask for a feature that Hydrion lacks. So do other `search-*`, `ts-*`,"
                 + " and Valkey's values of `log-format`.")
         .paragraph(names(Support.ACCEPTED))
         .heading(3, "Ignored")

@@ -47,43 +47,6 @@ public final class ByteColumn {
     return Bytes.copy(page(i), offset(i), length(i));
   }
 
-  int compare(int i, ByteColumn other, int j) {
-    return Bytes.compare(
-        page(i), offset(i), length(i), other.page(j), other.offset(j), other.length(j));
-  }
-
-  /** The index of a string in a sorted column; if it is not there, -1 less the place for it. */
-  public int find(byte[] wanted) {
-    int low = 0;
-    int high = addresses.length - 1;
-    while (low <= high) {
-      int middle = (low + high) >>> 1;
-      int order =
-          Bytes.compare(page(middle), offset(middle), length(middle), wanted, 0, wanted.length);
-      if (order == 0) {
-        return middle;
-      } else if (order < 0) {
-        low = middle + 1;
-      } else {
-        high = middle - 1;
-      }
-    }
-    return -1 - low;
-  }
-
-  /** In a sorted column, the index of the first string that is not less than another. */
-  public int ceiling(byte[] wanted) {
-    int found = find(wanted);
-    return found < 0 ? -1 - found : found;
-  }
-
-  /** False also beyond the last string. */
-  public boolean startsWith(int i, byte[] prefix) {
-    return i < size()
-        && length(i) >= prefix.length
-        && Bytes.equal(page(i), offset(i), prefix, 0, prefix.length);
-  }
-
   /** The heap that it takes. */
   long bytes() {
     long sum = 3L * HEADER_BYTES + (long) Integer.BYTES * addresses.length;

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class IndexSegment {
   private final DocumentTable documents;
-  private final ByteColumn terms;
+  private final TermDictionary dictionary;
   private final ByteColumn postings;
   private final long postingCount;
   private final @Nullable NumberColumn[] numbers;
@@ -19,6 +19,7 @@ public final class IndexSegment {
   private final @Nullable ByteColumn[] sortKeys;
 
   private final IndexSize size;
+  private final long bytes;
   private final long weight;
 
   /** For each document, how many were deleted up to and with it; 0 while it lives. */
@@ -43,7 +44,7 @@ public final class IndexSegment {
       @Nullable NumberColumn[] numbers,
       @Nullable ByteColumn[] sortKeys) {
     this.documents = documents;
-    this.terms = terms;
+    dictionary = new TermDictionary(terms);
     this.numbers = numbers;
     this.sortKeys = sortKeys;
     postings = lists.build();
@@ -62,20 +63,20 @@ public final class IndexSegment {
     long ownBytes = 10L * ByteColumn.HEADER_BYTES + (long) Integer.BYTES * deletedAs.length;
     size =
         new IndexSize(
-            terms.bytes() + postings.bytes(),
+            dictionary.bytes() + postings.bytes(),
             documents.rowBytes() + ownBytes,
             documents.keyBytes(),
             columnBytes,
             0);
+    bytes = size.total();
   }
 
   public DocumentTable documents() {
     return documents;
   }
 
-  /** The dictionary, in ascending order; see {@link IndexTerms}. */
-  public ByteColumn terms() {
-    return terms;
+  public TermDictionary dictionary() {
+    return dictionary;
   }
 
   /** The list of the term at an index of the dictionary. */
@@ -149,7 +150,7 @@ public final class IndexSegment {
 
   /** About how many of its bytes a merge would keep. */
   long liveBytes() {
-    return deletions == 0 ? size.total() : (long) ((double) liveWeight / weight * size.total());
+    return deletions == 0 ? bytes : (long) ((double) liveWeight / weight * bytes);
   }
 
   /** The segment as it is now. */

@@ -128,13 +128,15 @@ public final class SearchIndex {
    */
   public void update(byte[] key, @Nullable DocumentContent content) {
     Schema current = schema;
+    long label = DocumentAnalysis.labelOf(key);
+    OptionalLong before = fingerprint(label);
     DocumentAnalysis document = null;
     try {
       if (content != null) {
         document = DocumentAnalysis.read(current.definition, current.version, key, content);
       }
       if (document != null) {
-        if (has(document.label(), document.fingerprint())) {
+        if (before.equals(OptionalLong.of(document.fingerprint()))) {
           return;
         }
         document.analyze();
@@ -143,7 +145,9 @@ public final class SearchIndex {
       countFailure(key, e.getMessage());
       document = null;
     }
-    if (replace(DocumentAnalysis.labelOf(key), document, current)) {
+    if (document == null && before.isEmpty()) {
+      return;
+    } else if (replace(label, before.isPresent(), document, current)) {
       mergeQuickly();
     }
     for (int i = 0; i < 2 * current.vectors.size() && backlog() > backlogAllowed; i++) {
@@ -157,7 +161,8 @@ public final class SearchIndex {
   }
 
   /** Returns whether it has sealed the buffer. */
-  private boolean replace(long label, @Nullable DocumentAnalysis document, Schema analyzedBy) {
+  private boolean replace(
+      long label, boolean isPresent, @Nullable DocumentAnalysis document, Schema analyzedBy) {
     if (document == null) {
       schema.vectors.values().forEach(vectors -> vectors.remove(label));
     } else {
@@ -172,8 +177,9 @@ public final class SearchIndex {
     synchronized (this) {
       if (isClosed) {
         return false;
+      } else if (isPresent) {
+        remove(label);
       }
-      remove(label);
       if (document != null) {
         buffer.put(label, document);
         bufferedBytes += document.bytes();
@@ -231,7 +237,7 @@ public final class SearchIndex {
   private void charge() {
     long bytes = bufferedBytes + vectorBytes();
     for (IndexSegment segment : segments) {
-      boolean isDue = SegmentMerge.isWasteful(segment, SegmentMerge.WASTE_WHILE_BUSY);
+      boolean isDue = SegmentMerge.Policy.BUSY.isWasteful(segment);
       bytes += isDue ? segment.liveBytes() : segment.size().total();
     }
     memory.accept(bytes - chargedBytes);
@@ -296,15 +302,12 @@ public final class SearchIndex {
   public boolean isCurrent(IndexSegment segment, int document) {
     DocumentTable documents = segment.documents();
     return (!segment.isRetired() && !segment.isDeleted(document))
-        || has(documents.label(document), documents.fingerprint(document));
+        || fingerprint(documents.label(document))
+            .equals(OptionalLong.of(documents.fingerprint(document)));
   }
 
-  public boolean contains(byte[] key) {
+  private boolean contains(byte[] key) {
     return fingerprint(DocumentAnalysis.labelOf(key)).isPresent();
-  }
-
-  private boolean has(long label, long fingerprint) {
-    return fingerprint(label).equals(OptionalLong.of(fingerprint));
   }
 
   private synchronized OptionalLong fingerprint(long label) {
@@ -354,13 +357,13 @@ public final class SearchIndex {
       assists = unattendedSeals > UNATTENDED_SEALS_MAX;
     }
     boolean unused =
-        merge(assists ? ASSISTED_MERGE_BYTES : QUICK_MERGE_BYTES, SegmentMerge.WASTE_WHILE_BUSY);
+        merge(assists ? ASSISTED_MERGE_BYTES : QUICK_MERGE_BYTES, SegmentMerge.Policy.BUSY);
   }
 
   /**
    * Does one merge, which may take a second, and needs as much memory as its result.
    *
-   * @param isIdle whether to rewrite a segment even for a few deletions
+   * @param isIdle whether to merge even for a small gain
    * @return false if none is due, or the heap has no room for it
    */
   public boolean merge(boolean isIdle) {
@@ -368,15 +371,17 @@ public final class SearchIndex {
       unattendedSeals = 0;
       charge(); // the graphs may have changed
     }
-    return merge(
-        Long.MAX_VALUE, isIdle ? SegmentMerge.WASTE_WHILE_IDLE : SegmentMerge.WASTE_WHILE_BUSY);
+    return merge(Long.MAX_VALUE, isIdle ? SegmentMerge.Policy.IDLE : SegmentMerge.Policy.BUSY);
   }
 
-  private boolean merge(long bytesMax, int waste) {
+  private boolean merge(long bytesMax, SegmentMerge.Policy policy) {
     SegmentMerge merge;
     synchronized (this) {
-      merge = SegmentMerge.choose(segments, bytesMax, waste);
-      if (merge == null || (merge.bytes() > Heap.UNCHECKED_MAX && !Heap.fits(2 * merge.bytes()))) {
+      merge = SegmentMerge.choose(segments, bytesMax, policy);
+      while (merge != null && merge.bytes() > Heap.UNCHECKED_MAX && !Heap.fits(2 * merge.bytes())) {
+        merge = SegmentMerge.choose(segments, merge.bytes() / 2, policy);
+      }
+      if (merge == null) {
         return false;
       }
       merge.sources().forEach(source -> source.isMerging = true);

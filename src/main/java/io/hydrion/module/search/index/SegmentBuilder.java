@@ -1,11 +1,10 @@
 package io.hydrion.module.search.index;
 
-import static java.util.Objects.requireNonNull;
-
 import io.hydrion.module.search.schema.DocumentAnalysis;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -16,13 +15,31 @@ import org.jspecify.annotations.Nullable;
 final class SegmentBuilder {
   private static final byte[] PRESENT = {1};
 
+  private static final class Term {
+    final byte[] bytes;
+    final long head;
+    final IntArrayList occurrences;
+
+    Term(byte[] bytes, IntArrayList occurrences) {
+      this.bytes = bytes;
+      this.occurrences = occurrences;
+      head = TermDictionary.head(bytes, 0, bytes.length);
+    }
+
+    int compare(Term other) {
+      return head != other.head
+          ? Long.compareUnsigned(head, other.head)
+          : Arrays.compareUnsigned(bytes, other.bytes);
+    }
+  }
+
   private SegmentBuilder() {}
 
   static IndexSegment seal(List<DocumentAnalysis> documents, IndexDefinition definition) {
     ByteColumn.Builder keys = new ByteColumn.Builder();
     documents.forEach(document -> keys.add(document.key()));
     DocumentTable table = new DocumentTable(keys.build());
-    Map<String, IntArrayList> occurrences = new HashMap<>();
+    Map<String, IntArrayList> occurrences = HashMap.newHashMap(8 * documents.size());
     int columns = 0;
     for (int number = 0; number < documents.size(); number++) {
       DocumentAnalysis document = documents.get(number);
@@ -36,13 +53,14 @@ final class SegmentBuilder {
         list.add(document.positionOf(i));
       }
     }
-    String[] sorted = occurrences.keySet().toArray(String[]::new);
-    Arrays.sort(sorted);
+    List<Term> sorted = new ArrayList<>(occurrences.size());
+    occurrences.forEach((term, list) -> sorted.add(new Term(Bytes.of(term), list)));
+    sorted.sort(Term::compare);
     ByteColumn.Builder terms = new ByteColumn.Builder();
     Postings.Writer lists = new Postings.Writer();
-    for (String term : sorted) {
-      terms.add(Bytes.of(term));
-      writeList(requireNonNull(occurrences.get(term)), lists, table, definition);
+    for (Term term : sorted) {
+      terms.add(term.bytes);
+      writeList(term.occurrences, lists, table, definition);
     }
     @Nullable NumberColumn[] numbers = new NumberColumn[columns];
     @Nullable ByteColumn[] sortKeys = new ByteColumn[columns];

@@ -9,20 +9,34 @@ import org.jspecify.annotations.Nullable;
  * {@link #catchUp} need the index's monitor; {@link #run} needs none.
  */
 final class SegmentMerge {
-  /** A merge makes each document's segment at least so much larger, so there are few of them. */
-  private static final int GROWTH = 4;
+  /** When a merge is due. */
+  enum Policy {
+    BUSY(4, 5),
+
+    /** Nothing is being written, so it is worth more work to have few and tight segments. */
+    IDLE(1.5, 32);
+
+    /** A merge makes each document's segment at least so much larger, so there are few of them. */
+    private final double growth;
+
+    /** A segment is rewritten once one part in so many is deleted. */
+    private final int waste;
+
+    Policy(double growth, int waste) {
+      this.growth = growth;
+      this.waste = waste;
+    }
+
+    boolean isWasteful(IndexSegment segment) {
+      return (segment.size().total() - segment.liveBytes()) * waste >= segment.size().total();
+    }
+  }
 
   private static final int SOURCES_MAX = 32;
   private static final int DOCUMENTS_MAX = 1 << 18;
 
   /** The size up to which segments grow, in bytes. */
-  static final long BYTES_MAX = 64 << 20;
-
-  /** A segment is rewritten once one part in so many is deleted. */
-  static final int WASTE_WHILE_BUSY = 5;
-
-  /** The same while nothing is being written. */
-  static final int WASTE_WHILE_IDLE = 32;
+  private static final long BYTES_MAX = 64 << 20;
 
   private final List<SegmentView> sources;
   private final long bytes;
@@ -36,12 +50,8 @@ final class SegmentMerge {
     newNumbers = new int[segments.size()][];
   }
 
-  /**
-   * A merge that is due, of the newest segments if there is a choice; null if there is none.
-   *
-   * @param waste see {@link #WASTE_WHILE_BUSY}
-   */
-  static @Nullable SegmentMerge choose(List<IndexSegment> segments, long bytesMax, int waste) {
+  /** A merge that is due, of the newest segments if there is a choice; null if there is none. */
+  static @Nullable SegmentMerge choose(List<IndexSegment> segments, long bytesMax, Policy policy) {
     for (int last = segments.size() - 1; last >= 0; last--) {
       int first = -1;
       long bytes = 0;
@@ -54,7 +64,9 @@ final class SegmentMerge {
         documents += segment.liveCount();
         if (bytes > bytesMax || (i < last && (bytes > BYTES_MAX || documents > DOCUMENTS_MAX))) {
           break;
-        } else if (i == last ? isWasteful(segment, waste) : bytes >= GROWTH * largest) {
+        } else if (i == last
+            ? policy.isWasteful(segment)
+            : (double) bytes >= policy.growth * (double) largest) {
           first = i;
         }
       }
@@ -63,10 +75,6 @@ final class SegmentMerge {
       }
     }
     return null;
-  }
-
-  static boolean isWasteful(IndexSegment segment, int waste) {
-    return (segment.size().total() - segment.liveBytes()) * waste >= segment.size().total();
   }
 
   List<IndexSegment> sources() {
@@ -135,8 +143,8 @@ final class SegmentMerge {
   }
 
   private void mergeTerms(ByteColumn.Builder terms, Postings.Writer lists) {
-    ByteColumn[] dictionaries =
-        sources().stream().map(IndexSegment::terms).toArray(ByteColumn[]::new);
+    TermDictionary[] dictionaries =
+        sources().stream().map(IndexSegment::dictionary).toArray(TermDictionary[]::new);
     int[] next = new int[dictionaries.length];
     while (true) {
       int least = -1;
@@ -162,7 +170,7 @@ final class SegmentMerge {
         }
       }
       if (lists.endList()) {
-        terms.add(dictionaries[least], next[least] - 1);
+        terms.add(dictionaries[least].terms(), next[least] - 1);
       }
     }
   }

@@ -7,6 +7,7 @@ import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.index.NumberColumn;
 import io.hydrion.module.search.index.Postings;
 import io.hydrion.module.search.index.SegmentView;
+import io.hydrion.module.search.index.TermDictionary;
 import io.hydrion.module.search.schema.IndexDefinition;
 import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.protocol.CommandError;
@@ -155,7 +156,7 @@ final class ClauseCompiler {
     int[] places = new int[views.size()];
     double having = 0;
     for (int i = 0; i < places.length; i++) {
-      places[i] = views.get(i).segment().terms().find(term);
+      places[i] = views.get(i).segment().dictionary().find(term);
       having += places[i] < 0 ? 0 : liveCount(views.get(i), places[i]);
     }
     double idf = options.scorer.idf(having, count);
@@ -193,13 +194,13 @@ final class ClauseCompiler {
     for (int i = 0;
         i < views.size() && terms.size() <= options.expansionsMax && pattern.isText();
         i++) {
-      ByteColumn dictionary = views.get(i).segment().terms();
+      TermDictionary dictionary = views.get(i).segment().dictionary();
       forEachTerm(
           pattern,
           dictionary,
           term -> {
-            work.reserve(64L + dictionary.length(term));
-            terms.add(Bytes.string(dictionary.copy(term)));
+            work.reserve(64L + dictionary.terms().length(term));
+            terms.add(Bytes.string(dictionary.terms().copy(term)));
             return terms.size() <= options.expansionsMax;
           });
     }
@@ -213,7 +214,7 @@ final class ClauseCompiler {
       BitSet found = newSet(in.documents().size());
       forEachTerm(
           pattern,
-          in.terms(),
+          in.dictionary(),
           term -> {
             ClauseMatcher having =
                 new TermMatcher(in.postings(term), clause.fields(), definition, (d, f) -> 0, work);
@@ -227,13 +228,13 @@ final class ClauseCompiler {
   }
 
   /** Passes on the index of each matching term, as long as more are wanted. */
-  private void forEachTerm(TermPattern pattern, ByteColumn terms, IntPredicate wantsMore) {
-    for (int i = terms.ceiling(pattern.start()); terms.startsWith(i, pattern.start()); i++) {
-      if (pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work)
-          && !wantsMore.test(i)) {
-        return;
-      }
-    }
+  private void forEachTerm(TermPattern pattern, TermDictionary dictionary, IntPredicate wantsMore) {
+    ByteColumn terms = dictionary.terms();
+    dictionary.forEachWithPrefix(
+        pattern.start(),
+        i ->
+            !pattern.matches(terms.page(i), terms.offset(i), terms.length(i), work)
+                || wantsMore.test(i));
   }
 
   // ---- sets of documents

@@ -42,7 +42,7 @@ final class AggregateJob implements QueryJob {
   AggregateJob(QueryCall call, int at) {
     this.call = call;
     options = call.newOptions(1);
-    idleMillisMax = call.settings().get(SearchModule.CURSOR_MAX_IDLE);
+    idleMillisMax = call.settings().get(SearchModule.SEARCH_CURSOR_MAX_IDLE);
     AggregateSteps steps = new AggregateSteps();
     boolean addsScores = false;
     for (StepArguments in = new StepArguments(call.words, at + 1); in.hasNext(); ) {

@@ -67,7 +67,7 @@ final class IndexInfoJob implements QueryJob {
           switch (figure) {
             case DOCUMENTS -> (double) documents(snapshot);
             case ADDED -> (double) history.added();
-            case TERMS -> sum(snapshot, segment -> segment.terms().size());
+            case TERMS -> sum(snapshot, segment -> segment.dictionary().size());
             case POSTINGS -> sum(snapshot, IndexSegment::postingCount);
             case SEGMENTS -> snapshot.segments().size();
             case TERM_BYTES -> (double) size.terms();
@@ -100,9 +100,7 @@ final class IndexInfoJob implements QueryJob {
       call.work.spend(view.size() / 4);
       for (int document = 0; document < view.size(); document++) {
         count +=
-            view.isLive(document) && call.includes(view.segment().documents().slot(document))
-                ? 1
-                : 0;
+            view.isLive(document) && call.includes(view.segment().documents(), document) ? 1 : 0;
       }
     }
     return count;
@@ -197,7 +195,7 @@ final class IndexInfoJob implements QueryJob {
             "global_total",
             open,
             "index_capacity",
-            (long) call.settings().get(SearchModule.CURSOR_LIMIT),
+            (long) call.settings().get(SearchModule.SEARCH_INDEX_CURSOR_LIMIT),
             "index_total",
             cursors.count(call.live::equals)));
   }

@@ -139,16 +139,12 @@ final class IndexUpkeep {
           throw NoMemoryException.forData(live.index().size().total());
         }
         return false;
-      } else if (!shard.tryLock(TURN_NANOS)) { // a script may hold it for long
-        break;
       }
-      try {
-        state.starvedNanos = 0;
-        long unused = scan.step(shard, server.clock().millis());
-      } finally {
-        shard.unlock();
-      }
-      if (shard.isContended()) { // the lock is not fair
+      state.starvedNanos = 0;
+      Runnable step = () -> scan.step(shard, server.clock().millis());
+      if (!server.keyspace().tryUnderLock(shard.firstSlot(), TURN_NANOS, step)) {
+        break; // a script may hold it for long
+      } else if (shard.isContended()) { // the lock is not fair
         LockSupport.parkNanos(HANDOVER_NANOS);
       }
     }

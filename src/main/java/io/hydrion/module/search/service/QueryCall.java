@@ -10,6 +10,7 @@ import io.hydrion.execution.session.Session;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.aggregate.StepArguments;
+import io.hydrion.module.search.index.DocumentTable;
 import io.hydrion.module.search.index.IndexSnapshot;
 import io.hydrion.module.search.query.QueryOptions;
 import io.hydrion.module.search.query.QueryWork;
@@ -35,14 +36,22 @@ final class QueryCall implements AutoCloseable {
   static final class Restart extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    /** The query is too long for an event loop. */
-    static final Restart IN_BACKGROUND = new Restart();
+    /**
+     * True if the index has been dropped or replaced; false if it is too long for an event loop.
+     */
+    final boolean needsNewIndex;
 
-    /** The index has been dropped or replaced. */
-    static final Restart WITH_NEW_INDEX = new Restart();
-
-    private Restart() {
+    private Restart(boolean needsNewIndex) {
       super(null, null, false, false);
+      this.needsNewIndex = needsNewIndex;
+    }
+
+    static Restart inBackground() {
+      return new Restart(false);
+    }
+
+    static Restart withNewIndex() {
+      return new Restart(true);
     }
   }
 
@@ -144,9 +153,9 @@ final class QueryCall implements AutoCloseable {
 
   QueryOptions newOptions(int dialectMin) {
     return new QueryOptions(
-        Math.max(dialectMin, settings().get(SearchModule.DEFAULT_DIALECT)),
-        settings().get(SearchModule.MIN_PREFIX),
-        settings().get(SearchModule.MAX_EXPANSIONS));
+        Math.max(dialectMin, settings().get(SearchModule.SEARCH_DEFAULT_DIALECT)),
+        settings().get(SearchModule.SEARCH_MIN_PREFIX),
+        settings().get(SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS));
   }
 
   /** The time by which keys count as expired, in ms. */
@@ -166,14 +175,14 @@ final class QueryCall implements AutoCloseable {
     return (double) (server.clock().nanos() - beganNanos) / 1e6;
   }
 
-  /** Whether this node answers for a slot. */
-  boolean includes(int slot) {
-    return part == null || part.contains(slot);
+  /** Whether this node answers for a document's slot. */
+  boolean includes(DocumentTable documents, int document) {
+    return part == null || part.contains(documents.slot(document));
   }
 
-  /** Whether another node may have a key of a slot too. */
-  boolean isShared(int slot) {
-    return part != null && part.isMoving(slot);
+  /** Whether another node may have a document too. */
+  boolean isShared(DocumentTable documents, int document) {
+    return part != null && part.isMoving(documents.slot(document));
   }
 
   /** Whether a coordinator will merge the result with those of other nodes. */
@@ -188,7 +197,7 @@ final class QueryCall implements AutoCloseable {
       return;
     } else if (place == Place.EVENT_LOOP) {
       if (units > EVENT_LOOP_UNITS) {
-        throw Restart.IN_BACKGROUND;
+        throw Restart.inBackground();
       }
       return;
     }
@@ -201,7 +210,9 @@ final class QueryCall implements AutoCloseable {
   /** The default timeout is for the query itself, not for what it waits for. */
   void checkTime() {
     long limit =
-        timeoutMillis >= 0 ? timeoutMillis : isPreparing ? 0 : settings().get(SearchModule.TIMEOUT);
+        timeoutMillis >= 0
+            ? timeoutMillis
+            : isPreparing ? 0 : settings().get(SearchModule.SEARCH_TIMEOUT);
     if (limit > 0 && elapsedMillis() > (double) limit) {
       throw new CommandError("Timeout limit was reached");
     } else if (place == Place.BACKGROUND
@@ -243,7 +254,7 @@ final class QueryCall implements AutoCloseable {
     while (live.scan() instanceof IndexScan scan) {
       requireOpen();
       if (place == Place.EVENT_LOOP) {
-        throw Restart.IN_BACKGROUND;
+        throw Restart.inBackground();
       } else if (place == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
       } else if (!IndexUpkeep.hasRoom(server)) {
@@ -297,7 +308,7 @@ final class QueryCall implements AutoCloseable {
 
   void requireOpen() {
     if (live.index().isClosed()) {
-      throw Restart.WITH_NEW_INDEX;
+      throw Restart.withNewIndex();
     }
   }
 
@@ -307,17 +318,17 @@ final class QueryCall implements AutoCloseable {
     if (nested != null && nested.isNested()) {
       nested.beginStep(shard.index()); // the lock stays until the transaction ends
     }
-    if (place != Place.EVENT_LOOP) {
-      shard.lock();
-    } else if (!shard.tryLock() && !shard.tryLock(EVENT_LOOP_LOCK_NANOS)) {
-      throw Restart.IN_BACKGROUND;
-    }
     isLocking = true;
     try {
-      task.accept(shard);
+      if (place != Place.EVENT_LOOP) {
+        server.keyspace().underLock(slot, () -> task.accept(shard));
+      } else if (!server
+          .keyspace()
+          .tryUnderLock(slot, EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
+        throw Restart.inBackground();
+      }
     } finally {
       isLocking = false;
-      shard.unlock();
     }
   }
 

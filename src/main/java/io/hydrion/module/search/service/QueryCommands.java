@@ -35,14 +35,14 @@ final class QueryCommands {
   private static final Map<String, Directive<Integer>> OPTIONS =
       new TreeMap<>(
           Map.of(
-              "TIMEOUT", SearchModule.TIMEOUT,
-              "DEFAULT_DIALECT", SearchModule.DEFAULT_DIALECT,
-              "MINPREFIX", SearchModule.MIN_PREFIX,
-              "MAXEXPANSIONS", SearchModule.MAX_EXPANSIONS,
-              "MAXPREFIXEXPANSIONS", SearchModule.MAX_EXPANSIONS,
-              "MAXSEARCHRESULTS", SearchModule.MAX_RESULTS,
-              "CURSOR_MAX_IDLE", SearchModule.CURSOR_MAX_IDLE,
-              "INDEX_CURSOR_LIMIT", SearchModule.CURSOR_LIMIT));
+              "TIMEOUT", SearchModule.SEARCH_TIMEOUT,
+              "DEFAULT_DIALECT", SearchModule.SEARCH_DEFAULT_DIALECT,
+              "MINPREFIX", SearchModule.SEARCH_MIN_PREFIX,
+              "MAXEXPANSIONS", SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
+              "MAXPREFIXEXPANSIONS", SearchModule.SEARCH_MAX_PREFIX_EXPANSIONS,
+              "MAXSEARCHRESULTS", SearchModule.SEARCH_MAX_SEARCH_RESULTS,
+              "CURSOR_MAX_IDLE", SearchModule.SEARCH_CURSOR_MAX_IDLE,
+              "INDEX_CURSOR_LIMIT", SearchModule.SEARCH_INDEX_CURSOR_LIMIT));
 
   private static final String ON_TIMEOUT = "ON_TIMEOUT";
   private static final String WITH_OPTIONS = "index query [option [option ...]]";

@@ -114,7 +114,7 @@ final class QueryRunner {
         call -> {
           QueryJob job = parser.apply(call);
           if (part != null) {
-            return answer(job.part(), part, call);
+            return answer(job.part(), part);
           }
           return fanOut == null ? job.whole() : job.finish(gather(job, fanOut, call));
         };
@@ -147,7 +147,7 @@ final class QueryRunner {
         isKept.set(write(task.apply(call), request, out));
         return;
       } catch (Restart restart) {
-        if (restart.equals(Restart.WITH_NEW_INDEX)) {
+        if (restart.needsNewIndex) {
           again.handle(request, out);
           return;
         }
@@ -199,7 +199,7 @@ final class QueryRunner {
   // ---- clusters
 
   /** The rows of a part: for each, its width and its bytes. */
-  private static Reply answer(List<Datum[]> rows, FanOut.Part part, QueryCall call) {
+  private static Reply answer(List<Datum[]> rows, FanOut.Part part) {
     part.confirm();
     return out -> {
       out.array(2L * rows.size());

@@ -91,7 +91,7 @@ final class Retrieval {
   }
 
   private boolean includes(DocumentTable documents, int document) {
-    return call.includes(documents.slot(document))
+    return call.includes(documents, document)
         && (dropped.isEmpty() || !dropped.contains(documents.label(document)));
   }
 
@@ -181,7 +181,7 @@ final class Retrieval {
         Datum sortKey = count > 0 ? sortKey(searcher, segment, document) : Datum.None.MISSING;
         if (sortKey == null) {
           continue;
-        } else if (call.isShared(segment.documents().slot(document))) {
+        } else if (call.isShared(segment.documents(), document)) {
           sharedKeys.add(new Datum.Text(segment.documents().keys().copy(document)));
           work.reserve(sharedKeys.getLast().heapBytes());
         }

@@ -77,7 +77,7 @@ final class SearchCursors {
    */
   void admit(Cursor cursor, String user) {
     if (cursor.id == 0) {
-      int limit = server.settings().get(SearchModule.CURSOR_LIMIT);
+      int limit = server.settings().get(SearchModule.SEARCH_INDEX_CURSOR_LIMIT);
       if (count(cursor.call.live::equals) >= limit) {
         throw new CommandError("INDEX_CURSOR_LIMIT of " + limit + " has been reached for an index");
       }

@@ -111,7 +111,7 @@ final class SearchJob implements QueryJob {
   private void parseLimit(StepArguments in) {
     offset = in.count("LIMIT");
     count = in.count("LIMIT");
-    int configured = call.settings().get(SearchModule.MAX_RESULTS);
+    int configured = call.settings().get(SearchModule.SEARCH_MAX_SEARCH_RESULTS);
     int max = configured < 0 ? Integer.MAX_VALUE : configured;
     if (count > max || offset > max) {
       throw new CommandError((count > max ? "LIMIT" : "OFFSET") + " exceeds maximum of " + max);

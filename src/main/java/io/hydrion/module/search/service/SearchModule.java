@@ -21,19 +21,19 @@ import java.util.Map;
 
 /** Indexes on hashes and JSON documents, as in Redis's query engine. */
 public final class SearchModule implements ServerModule {
-  public static final Directive<Integer> TIMEOUT =
+  public static final Directive<Integer> SEARCH_TIMEOUT =
       integer("search-timeout", 0, Integer.MAX_VALUE, 500);
-  public static final Directive<Integer> DEFAULT_DIALECT =
+  public static final Directive<Integer> SEARCH_DEFAULT_DIALECT =
       integer("search-default-dialect", 1, 4, 1);
-  public static final Directive<Integer> MIN_PREFIX =
+  public static final Directive<Integer> SEARCH_MIN_PREFIX =
       integer("search-min-prefix", 1, Integer.MAX_VALUE, 2);
-  public static final Directive<Integer> MAX_EXPANSIONS =
+  public static final Directive<Integer> SEARCH_MAX_PREFIX_EXPANSIONS =
       integer("search-max-prefix-expansions", 1, Integer.MAX_VALUE, 200);
-  public static final Directive<Integer> MAX_RESULTS =
+  public static final Directive<Integer> SEARCH_MAX_SEARCH_RESULTS =
       integer("search-max-search-results", -1, Integer.MAX_VALUE, 1_000_000);
-  public static final Directive<Integer> CURSOR_MAX_IDLE =
+  public static final Directive<Integer> SEARCH_CURSOR_MAX_IDLE =
       integer("search-cursor-max-idle", 1, Integer.MAX_VALUE, 300_000);
-  public static final Directive<Integer> CURSOR_LIMIT =
+  public static final Directive<Integer> SEARCH_INDEX_CURSOR_LIMIT =
       integer("search-index-cursor-limit", 0, Integer.MAX_VALUE, 128);
 
   private static final MetricFamily INDEXES =

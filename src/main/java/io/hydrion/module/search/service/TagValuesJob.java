@@ -8,10 +8,12 @@ import io.hydrion.module.search.schema.IndexField;
 import io.hydrion.module.search.schema.IndexTerms;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.IntPredicate;
 
 /** FT.TAGVALS: the tags that at least one document has, in ascending order. */
 record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
@@ -29,18 +31,17 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
     byte[] prefix = Bytes.of(IndexTerms.tags(field));
     Set<Datum> tags = new HashSet<>();
     for (SegmentView view : call.snapshot().segments()) {
-      ByteColumn terms = view.segment().terms();
-      for (int i = terms.ceiling(prefix); terms.startsWith(i, prefix); i++) {
-        Datum tag =
-            new Datum.Text(
-                Bytes.copy(
-                    terms.page(i),
-                    terms.offset(i) + prefix.length,
-                    terms.length(i) - prefix.length));
-        if (isUsed(view, i) && tags.add(tag)) {
-          call.work.reserve(3 * tag.heapBytes());
-        }
-      }
+      ByteColumn terms = view.segment().dictionary().terms();
+      IntPredicate adder =
+          i -> {
+            Datum tag =
+                new Datum.Text(Arrays.copyOfRange(terms.copy(i), prefix.length, terms.length(i)));
+            if (isUsed(view, i) && tags.add(tag)) {
+              call.work.reserve(3 * tag.heapBytes());
+            }
+            return true;
+          };
+      view.segment().dictionary().forEachWithPrefix(prefix, adder);
     }
     return tags.stream().map(tag -> new Datum[] {tag}).toList();
   }
@@ -49,7 +50,7 @@ record TagValuesJob(QueryCall call, IndexField field) implements QueryJob {
     Postings postings = view.segment().postings(term);
     for (int document = -1; (document = postings.advance(document + 1)) != Postings.END; ) {
       call.work.spend(10);
-      if (view.isLive(document) && call.includes(view.segment().documents().slot(document))) {
+      if (view.isLive(document) && call.includes(view.segment().documents(), document)) {
         return true;
       }
     }

@@ -44,8 +44,11 @@ public enum StemLanguage {
   /** A longer word is its own stem. In bytes. */
   private static final int WORD_MAX = 48;
 
-  /** The latest stem for each hash of a word. Threads race for it, which at worst costs a miss. */
-  private static final @Nullable Stem[] RECENT = new Stem[1 << 13];
+  /**
+   * The latest stem for each hash of a word: some 3 MB. Threads race for it, which at worst costs a
+   * miss.
+   */
+  private static final @Nullable Stem[] RECENT = new Stem[1 << 15];
 
   private record Stem(StemLanguage language, String word, String stem) {}
 
