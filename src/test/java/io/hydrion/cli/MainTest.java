@@ -149,6 +149,9 @@ class MainTest {
       assertThat(client.call("TABLE.SQL_RO", 1, "sales", query, "FORMAT", "CSV"))
           .contains("Berlin");
       assertThat(client.call("JSON.GET", "order:1000", path)).contains("quantity");
+      client.send("FT.SEARCH", "orders", "@paid:{false}", "LIMIT", 0, 0, "TIMEOUT", 0);
+      client.flush();
+      assertThat(client.receive()).isEqualTo(List.of(6L));
     }
     await() // the last command of the traffic
         .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))

@@ -1,6 +1,5 @@
 package io.hydrion.console;
 
-import static io.hydrion.console.Browser.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
@@ -29,12 +28,13 @@ class ConsoleSearchTest extends ConsoleFixture {
     browser.sees("45 hits", "<b>kettle</b>", "1 write could not be indexed", "product:odd");
 
     browser.append("Order", "price ↓");
-    eventually(() -> assertThat(browser.run("return location.hash")).asString().contains("sort="));
     browser.type("Query", "kettles @color:{sea\\-green}" + Keys.ENTER);
     browser.sees("23 hits");
     browser.has("tbody tr", 20);
     browser.click("Next");
     browser.has("tbody tr", 3);
+    browser.sees("product:4", "product:2", "product:0");
+    assertThat(browser.text()).doesNotContain("product:44");
 
     browser.type("Query", "@weight:[1 2]" + Keys.ENTER);
     browser.sees("Unknown field at offset 0 near weight");
@@ -50,13 +50,13 @@ class ConsoleSearchTest extends ConsoleFixture {
   void fieldsAreListed_vectorsAbbreviated_andADenialIsExplained() {
     String vector = " VECTOR FLAT 6 DIM 4 DISTANCE_METRIC L2 TYPE ";
     call("HSET", "h:1", "v", "\0\074\0\300\0\070\0\0", "t", "x");
-    run("JSON.SET j:1 $ {\"v\":[0.12345,2,3,4]}");
+    run("JSON.SET j:1 $ {\"v\":[0.12345,2,3,4],\"tags\":[\"old\",\"new\"]}");
     run("FT.CREATE a PREFIX 1 h: SCHEMA t TEXT NOSTEM SORTABLE v" + vector + "FLOAT16");
-    run("FT.CREATE b ON JSON PREFIX 1 j: SCHEMA $.v AS v" + vector + "FLOAT32");
+    run("FT.CREATE b ON JSON PREFIX 1 j: SCHEMA $.tags[*] AS tags TAG $.v AS v" + vector + "FLOAT32");
     open("search");
     browser.sees("[1, -2, 0.5, … 1 more]");
     browser.click("b");
-    browser.sees("[0.123, 2, 3, … 1 more]", "JSON documents j:*");
+    browser.sees("[0.123, 2, 3, … 1 more]", "\"old\",\"new\"", "JSON documents j:*");
     browser.click("Fields");
     browser.sees("$.v", "data_type FLOAT32 · dim 4");
     browser.click("a");

@@ -185,10 +185,9 @@ final class SearchJob implements QueryJob {
       sources.forEach(
           (name, source) -> {
             names.add(name);
+            Load.Kind stored = source.equals("__key") ? Load.Kind.KEY : Load.Kind.FIELD;
             loads.add(
-                new Load(
-                    query.yieldNames().contains(source) ? Load.Kind.YIELD : Load.Kind.FIELD,
-                    source));
+                new Load(query.yieldNames().contains(source) ? Load.Kind.YIELD : stored, source));
           });
       if (returned == null) {
         loads.add(new Load(Load.Kind.ALL, "*"));

@@ -31,7 +31,7 @@ function indexOf(name, reply) {
   };
 }
 
-/** Asks again only about indexes that are being built: polling would keep a TEMPORARY one alive. */
+/** Asks again only about indexes that are being built: polling all would be load on the server. */
 async function readIndexes(store, {signal, publish}) {
   const all = (await call(['FT._LIST'], {store, signal})).sort();
   const indexes = new Map();
@@ -61,29 +61,33 @@ function Fields({fields}) {
   ]} />`;
 }
 
+/** The JSON array of the values at a path, without its brackets, and a single plain string without its quotes. */
+const unwrapped = array => array.slice(1, -1).replace(/^"([^"\\]*)"$/, '$1');
+
 function Hits({store, index, query, sort}) {
   const [from, pager] = usePager();
   const fields = index.fields.slice(0, COLUMNS_MAX);
+  const isJson = index.rule.key_type === 'JSON';
   const hits = useLoad(async ({signal}) => {
     const order = sort ? ['SORTBY', unescaped(sort.slice(1)), sort[0] === '-' ? 'DESC' : 'ASC'] : [];
     const [total, ...rest] = await call([
       'FT.SEARCH', index.name, utf8(query.trim() || '*'), 'WITHSCORES', 'RETURN', fields.length, ...fields.map(({name}) => name),
-      ...order, 'LIMIT', from, PAGE_ROWS, 'DIALECT', 2,
+      ...order, 'LIMIT', from, PAGE_ROWS, 'DIALECT', 3,
     ], {store, signal});
     return {total, rows: Array.from({length: rest.length / 3}, (_, at) => ({key: rest[3 * at], score: +rest[3 * at + 1], values: new Map(pairs(rest[3 * at + 2]))}))};
   }, [from]);
   const column = ({name, type, options}) => ({
     title: preview(name, 40), kind: type === 'NUMERIC' ? 'number' : 'line',
     cell: ({values}) => {
-      const value = values.get(name);
-      const text = value != null && (type === 'VECTOR' ? storedVector(value, index.rule.key_type === 'JSON', options.data_type) : preview(value, CELL_BYTES));
+      const value = isJson && values.has(name) ? unwrapped(values.get(name)) : values.get(name);
+      const text = value != null && (type === 'VECTOR' ? storedVector(value, isJson, options.data_type) : preview(value, CELL_BYTES));
       return text === false ? html`<i>–</i>` : html`<span title=${text}>${text}</span>`;
     },
   });
   return html`<${Loaded} from=${hits} needs="+ft.search">${({total, rows}) => html`
     <${Table} rows=${rows} empty=${html`<${Empty} title="No hits">No document of this index fits the query.<//>`} columns=${[
       {title: 'Key', kind: 'mono tight', cell: ({key}) => html`<a href=${link({view: 'keys', store, key: escaped(key)})}>${preview(key, 60)}</a>`},
-      {title: 'Score', kind: 'number tight', cell: ({score}) => score.toFixed(2)},
+      {title: 'Score', kind: 'number tight', cell: ({score}) => score.toFixed(3)},
       ...fields.map(column),
     ]} />
     ${total > 0 && pager(from + PAGE_ROWS < total ? from + PAGE_ROWS : null, counted(total, 'hit'))}`}
