@@ -198,7 +198,8 @@ public final class LocalDeployment implements AutoCloseable {
               .baseDirectory(Files.createTempDirectory(directory, "server"))
               .port(port)
               .bind(HOST)
-              .set("repl-diskless-sync-delay", "0");
+              .set("repl-diskless-sync-delay", "0")
+              .set("search-timeout", "0"); // or tests would fail on a busy machine
       if (isCluster()) {
         config
             .set("cluster-enabled", "yes")

@@ -109,6 +109,14 @@ class LocalDeploymentTest {
   }
 
   @Test
+  void search_hasNoTimeout() {
+    try (var deployment = LocalDeployment.builder().start();
+        Jedis jedis = connect(deployment)) {
+      assertThat(jedis.configGet("search-timeout")).containsEntry("search-timeout", "0");
+    }
+  }
+
+  @Test
   void shardWithoutServers_isDown_untilTheReset() {
     try (LocalDeployment cluster = LocalDeployment.builder().shards(2).replicas(1).start()) {
       cluster.killPrimary("a");

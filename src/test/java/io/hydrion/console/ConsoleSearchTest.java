@@ -2,11 +2,17 @@ package io.hydrion.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
 /** The console's view of search indexes, and of a vector set. */
 class ConsoleSearchTest extends ConsoleFixture {
+  @BeforeEach
+  void allowForABusyMachine() {
+    run("CONFIG SET search-timeout 0");
+  }
+
   private void run(String line) {
     call(line.split(" ", -1));
   }
@@ -52,7 +58,10 @@ class ConsoleSearchTest extends ConsoleFixture {
     call("HSET", "h:1", "v", "\0\074\0\300\0\070\0\0", "t", "x");
     run("JSON.SET j:1 $ {\"v\":[0.12345,2,3,4],\"tags\":[\"old\",\"new\"]}");
     run("FT.CREATE a PREFIX 1 h: SCHEMA t TEXT NOSTEM SORTABLE v" + vector + "FLOAT16");
-    run("FT.CREATE b ON JSON PREFIX 1 j: SCHEMA $.tags[*] AS tags TAG $.v AS v" + vector + "FLOAT32");
+    run(
+        "FT.CREATE b ON JSON PREFIX 1 j: SCHEMA $.tags[*] AS tags TAG $.v AS v"
+            + vector
+            + "FLOAT32");
     open("search");
     browser.sees("[1, -2, 0.5, … 1 more]");
     browser.click("b");

@@ -31,7 +31,6 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -303,9 +302,12 @@ final class Retrieval {
             call.requireOpen();
           });
     }
-    return matches[0]
-        ? Arrays.stream(row).map(Objects::requireNonNull).toArray(Datum[]::new)
-        : null;
+    if (!matches[0]) {
+      return null;
+    }
+    Datum[] whole = new Datum[row.length];
+    Arrays.setAll(whole, i -> requireNonNull(row[i]));
+    return whole;
   }
 
   /** A row with nulls for what only the key has. */
