@@ -18,7 +18,7 @@ public final class HelpDesk {
   private static final String INDEX = "articles";
   private static final String PREFIX = "article:";
 
-  /** An article that was found. Its similarity is the cosine: 1 for the same meaning, about 0 for none. */
+  /** An article that was found. Its similarity is 1 for the same meaning, and about 0 for none. */
   public record Answer(String id, String text, double similarity) {}
 
   private final UnifiedJedis redis;

@@ -44,7 +44,8 @@ class HelpDeskTest {
     assertEquals("refund", desk.ask("How do I get my money back?").getFirst().id());
     assertEquals("password", desk.ask("I cannot sign in").getFirst().id());
     assertEquals(
-        "Track the delivery of your parcel online.", desk.ask("Where is my package?").getFirst().text());
+        "Track the delivery of your parcel online.",
+        desk.ask("Where is my package?").getFirst().text());
   }
 
   @Test
