@@ -18,6 +18,7 @@ from common import Server, alternate, commands, cores, encode, fail, median, rea
 PIXELS = 784
 NEAREST = 10
 RECALL = 0.95
+WARM_ROUNDS = 4  # on one core, the JIT compiler needs about so many rounds of the text index
 WIDTHS = (10, 12, 14, 17, 20, 25, 30, 40, 60, 100, 200)
 
 
@@ -122,7 +123,7 @@ def text_index(a, servers):
     words = [found for text in pick.sample(texts, 20_000) if len(found := re.findall(rb"[a-z]{4,}", text)) > 1]
     queries = [("FT.SEARCH", "i", b" ".join(pick.sample(found, 2))) for found in words]
     write_us, query_us = [], []
-    for _ in range(1 + min(a.rounds, 3)):  # the first warms up
+    for _ in range(WARM_ROUNDS + min(a.rounds, 3)):
         hydrion.call("FLUSHALL")
         hydrion.call("FT.CREATE", "i", "SCHEMA", "gloss", "TEXT")
         before = hydrion.cpu_ns()
@@ -132,8 +133,8 @@ def text_index(a, servers):
         query_us.append(1e6 / pipeline(hydrion, queries)[1])
     size = figure(hydrion, "total_index_memory_sz_mb")
     hydrion.call("FLUSHALL")
-    rows = [judged("an indexed HSET, with its share of the merges", median(write_us[1:]), 20, "%.1f"),
-            judged("two words of a gloss: the ten best, with their contents", median(query_us[1:]), 100, "%.1f")]
+    rows = [judged("an indexed HSET, with its share of the merges", median(write_us[WARM_ROUNDS:]), 20, "%.1f"),
+            judged("two words of a gloss: the ten best, with their contents", median(query_us[WARM_ROUNDS:]), 100, "%.1f")]
     return (f"## A text index\n{len(texts):,} glosses of WordNet, whose index takes {size:.1f} MiB.\n\n"
             + table(["µs of CPU", "Hydrion", "target", ""], rows))
 

@@ -94,6 +94,14 @@ class SearchModelTest extends SearchServers {
       writer.write(200);
     }
     assertThat(run(replica.client(), "FT.DROPINDEX idx")).asString().startsWith("-READONLY");
+    check(primary.client(), "FT.DROPINDEX idx DD", "OK");
+    check(primary.client(), TEXTS, "OK");
+    check(primary.client(), "FT.ALIASADD other texts", "OK");
+    writeTexts(primary.client(), 0, 5);
+    awaitSync(primary, replica);
+    check(replica.client(), "FT._LIST", List.of("texts"));
+    assertThat(total(replica.client(), "other", "all")).isEqualTo(5);
+    assertThat(run(replica.client(), "DEBUG DIGEST")).isEqualTo(run(primary.client(), "DEBUG DIGEST"));
   }
 
   /**
