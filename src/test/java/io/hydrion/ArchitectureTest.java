@@ -75,7 +75,7 @@ class ArchitectureTest {
   private static final List<String> MODULES =
       words(
           """
-          json json.path json.service sketch sketch.command
+          json json.path json.service sketch sketch.command timeseries timeseries.command
           table.data table.encoding table table.expression table.plan table.sql.text table.sql table.aggregate
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
@@ -145,6 +145,7 @@ class ArchitectureTest {
     "module.event, module.event persistence.log persistence.wal",
     "store, store config",
     "module.sketch, module.sketch util.algorithm store.object store.arena",
+    "module.timeseries, module.timeseries store.object",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })

@@ -4,6 +4,7 @@ import io.hydrion.cli.client.RespConnection;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -50,6 +51,7 @@ final class DemoShop {
     orders(to);
     otherTypes(to);
     sketches(to);
+    series(to);
     tables(to);
     for (int i = 0; i < ORDERS; i++) {
       to.post("EVENT.RETAIN", "order-" + (1000 + i), "MAXCOUNT", 100);
@@ -136,6 +138,27 @@ final class DemoShop {
       to.post("CMS.INCRBY", "stats:search-counts", search, 1);
       to.post("TDIGEST.ADD", "stats:checkout-seconds", 20 + 40 * random.nextExponential());
       to.post("BF.ADD", "stats:newsletter-sent", "user" + i + "@example.com");
+    }
+  }
+
+  /** The last day of two metrics for each country, and hourly percentiles of one. */
+  private void series(RespConnection to) throws IOException {
+    long now = Instant.now().toEpochMilli();
+    for (int zone = 0; zone < COUNTRIES.size(); zone++) {
+      String country = COUNTRIES.get(zone);
+      String orders = "metrics:{%s}:orders".formatted(country);
+      String latency = "metrics:{%s}:latency".formatted(country);
+      to.post("TS.CREATE", orders, "LABELS", "metric", "orders", "country", country);
+      to.post("TS.CREATE", latency, "LABELS", "metric", "latency", "country", country);
+      to.post("TS.CREATE", latency + ":p99", "LABELS", "metric", "p99", "country", country);
+      to.post("TS.CREATERULE", latency, latency + ":p99", "AGGREGATION", "p99", 3_600_000);
+      for (int minutes = -24 * 60; minutes < 0; minutes += 5) {
+        long time = now + 60_000L * minutes;
+        double load = 1.2 + Math.sin(2 * Math.PI * minutes / (24 * 60) + zone);
+        double millis = 40 + 15 * load + 8 * random.nextExponential();
+        long count = Math.round(load * random.nextDouble(16, 24));
+        to.post("TS.MADD", orders, time, count, latency, time, Math.rint(10 * millis) / 10);
+      }
     }
   }
 

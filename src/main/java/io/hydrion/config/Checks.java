@@ -31,6 +31,15 @@ final class Checks {
     }
   }
 
+  static @Nullable String magnitude(String text) {
+    try {
+      double value = Double.parseDouble(text);
+      return value >= 0 && Double.isFinite(value) ? null : "argument must be 0 or more";
+    } catch (NumberFormatException e) {
+      return "argument must be a number";
+    }
+  }
+
   /** Texts are always compared by their bytes. */
   static @Nullable String locale(String text) {
     return Set.of("", "C", "POSIX", "C.UTF-8", "C.utf8").contains(text)

@@ -19,6 +19,15 @@ public final class DirectiveTypes {
         text -> Double.valueOf((String) text));
   }
 
+  /** A finite number that is not negative. */
+  public static Directive<Double> magnitude(String name, String byDefault) {
+    return row(
+        name,
+        new Kind.Text(false, Checks::magnitude),
+        byDefault,
+        text -> Double.valueOf((String) text));
+  }
+
   /** The name of a directory in {@code dir} that the server writes to. */
   public static Directive<String> directoryName(String name, String byDefault) {
     return text(name, byDefault, Checks::appenddirname).writtenFile();

@@ -20,7 +20,9 @@ import io.hydrion.replication.Replication;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -40,6 +42,7 @@ final class LoadedModules implements ModuleContext {
   private final List<Supplier<@Nullable String>> readinessChecks = new ArrayList<>();
   private final List<Consumer<Session>> clientResets = new ArrayList<>();
   private final List<Runnable> closers = new ArrayList<>();
+  private final Map<Class<?>, Object> shared = new HashMap<>();
   private final Engine engine;
 
   LoadedModules(List<ServerModule> modules, Engine engine) {
@@ -92,6 +95,11 @@ final class LoadedModules implements ModuleContext {
   @Override
   public CatalogChanges catalogChanges() {
     return new CatalogChanges(server().settings(), engine::cluster, engine::migrations);
+  }
+
+  @Override
+  public <T> T shared(Class<T> type, Function<ModuleContext, T> create) {
+    return type.cast(shared.computeIfAbsent(type, any -> create.apply(this)));
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.hydrion.module.event.command.EventModule;
 import io.hydrion.module.json.service.JsonModule;
 import io.hydrion.module.sketch.command.SketchModule;
 import io.hydrion.module.table.service.TableModule;
+import io.hydrion.module.timeseries.command.TimeSeriesModule;
 import io.hydrion.store.catalog.Catalog;
 import io.hydrion.store.type.ValueTypes;
 import java.util.List;
@@ -13,7 +14,12 @@ import java.util.List;
 /** All modules. This is the only place in the server that names one. */
 public final class Modules implements Directive.Provider {
   public static final List<ServerModule> ALL =
-      List.of(new JsonModule(), new SketchModule(), new TableModule(), new EventModule());
+      List.of(
+          new JsonModule(),
+          new SketchModule(),
+          new TimeSeriesModule(),
+          new TableModule(),
+          new EventModule());
 
   /** Redis's types of values, and those of some modules. */
   public static ValueTypes types(List<ServerModule> modules) {

@@ -209,6 +209,8 @@ public final class CommandExecutor {
     }
     if (!locks.hold(request.shardOfKey(1))) {
       return Outcome.BUSY;
+    } else if (command.has(CommandFlags.FOLLOWS_LINKS) && request.mayFollowDistantLinks()) {
+      return runUnderMany(worker, request, restrictions);
     }
     if (serverFlags.restrictions() != restrictions) {
       locks.release();

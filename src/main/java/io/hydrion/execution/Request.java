@@ -17,8 +17,11 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.protocol.spec.KeyFinder;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
 import io.hydrion.store.Stores;
 import io.hydrion.util.Buffers;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Slots;
 import io.hydrion.util.time.Clock;
 import java.nio.ByteBuffer;
@@ -122,6 +125,9 @@ public final class Request extends RequestArguments {
       Transaction transaction = session.transaction();
       if (transaction != null && command.has(CommandFlags.LOCKS_QUEUED)) {
         known = transaction.flagsOfExec(known);
+      }
+      if ((known & CommandFlags.FOLLOWS_LINKS) != 0 && keyspace().hasDistantLinks()) {
+        known |= CommandFlags.UNDECLARED_KEYS;
       }
       flags = known;
     }
@@ -473,6 +479,38 @@ public final class Request extends RequestArguments {
     return hashed
         ? into.key(bytes, offsets[at], lengths[at], slots[at], hashes[at])
         : into.key(bytes(i), offsets[at], lengths[at], keyspace().seed());
+  }
+
+  /**
+   * A key that a value links to, locked but not yet looked up. Call it before the first change.
+   *
+   * @throws CommandError if the server's first link between slots has appeared since the command
+   *     took its locks
+   */
+  public Entry linkedKey(ByteKey name) {
+    Entry entry = new Entry().key(name.bytes(), 0, name.bytes().length, keyspace().seed());
+    Shard shard = keyspace().shardOfSlot(entry.slot());
+    if (!shard.isHeld()) {
+      if (!keyspace().locks().hasUndeclaredAccess()) {
+        throw new CommandError("TRYAGAIN The key has just been linked to another one");
+      }
+      worker.locks().holdMore(1L << shard.index());
+    }
+    return entry;
+  }
+
+  /** Whether a command with one key, whose lock is held, may need that of another shard. */
+  boolean mayFollowDistantLinks() {
+    if (!keyspace().hasDistantLinks() || !hasFlag(CommandFlags.FOLLOWS_LINKS)) {
+      return false;
+    }
+    Entry entry = key(1);
+    Partition partition = keyspace().shardOfSlot(entry.slot()).partition(database.index());
+    return partition != null
+        && (partition.cold() != null
+            || (partition.find(entry)
+                && entry.isObject()
+                && partition.object(entry).linksBeyond(entry.slot())));
   }
 
   /** An entry for iterating over keys. */

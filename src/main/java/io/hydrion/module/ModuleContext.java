@@ -42,6 +42,9 @@ public interface ModuleContext {
    */
   CatalogChanges catalogChanges();
 
+  /** The server's one object of a class that several modules use; the first to ask creates it. */
+  <T> T shared(Class<T> type, Function<ModuleContext, T> create);
+
   void addCommands(List<CommandDefinition> rows);
 
   /** Adds fields to INFO, and with them metrics to {@code /metrics}. */

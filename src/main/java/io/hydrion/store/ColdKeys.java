@@ -908,6 +908,9 @@ public final class ColdKeys {
         stub -> {
           count(stub, ColdRecord.bodyLength(stub), 1);
           countAbsent(stub, 1);
+          if (stub.type() == ValueType.OBJECT) {
+            partition.markObjectType(stub.typeName());
+          }
           return true;
         });
   }

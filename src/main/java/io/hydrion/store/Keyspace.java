@@ -3,9 +3,13 @@ package io.hydrion.store;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.catalog.Catalog;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ToLongFunction;
@@ -30,6 +34,9 @@ public final class Keyspace {
 
   /** The hidden slots that have lost keys by eviction or a flush. Guarded by this. */
   private final BitSet incomplete = new BitSet();
+
+  private volatile boolean hasDistantLinks;
+  private final Map<String, Runnable> objectTasks = new ConcurrentHashMap<>();
 
   private final Stores stores;
   private final Catalog catalog = new Catalog();
@@ -59,6 +66,7 @@ public final class Keyspace {
     shards = new Shard[shardCount];
     for (int i = 0; i < shardCount; i++) {
       shards[i] = new Shard(i, shardCount, stores.capacity(), seed, types, slabs);
+      shards[i].objectTasks = objectTasks;
     }
     locks = new ShardLocks(shards);
     touched = new long[1];
@@ -81,6 +89,24 @@ public final class Keyspace {
 
   public Catalog catalog() {
     return catalog;
+  }
+
+  /**
+   * Sets a task for the moment when a partition gets its first object of a type, by whichever way.
+   * It runs before the listeners hear of that key, so it can add one.
+   */
+  public void onFirstObject(ObjectType type, Runnable task) {
+    objectTasks.put(type.name(), task);
+  }
+
+  /** Whether a value has ever {@linkplain ObjectValue#links linked} to a key of another slot. */
+  public boolean hasDistantLinks() {
+    return hasDistantLinks;
+  }
+
+  /** Records that one does, under the lock of its key. */
+  public void markDistantLinks() {
+    hasDistantLinks = true;
   }
 
   public Shard shard(int index) {

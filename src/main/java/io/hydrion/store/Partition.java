@@ -7,6 +7,7 @@ import io.hydrion.memory.Span;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
 import io.hydrion.store.arena.DefragStep;
+import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
 import io.hydrion.util.Buffers;
@@ -14,6 +15,8 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +50,9 @@ public final class Partition {
   private final DedicatedArenas ownArenas = new DedicatedArenas();
 
   private final ObjectTable objects;
+
+  /** The names of the types of all objects that it has ever had. */
+  private final Set<String> objectTypes = new HashSet<>();
 
   private final KeyIndex keys;
 
@@ -281,6 +287,18 @@ public final class Partition {
       Buffers.copy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
     }
     Buffers.putInt(entry.chunk, entry.valueOffset, objects.add(value));
+    markObjectType(value.type().name());
+  }
+
+  void markObjectType(String name) {
+    if (objectTypes.add(name) && shard.objectTasks.get(name) instanceof Runnable task) {
+      task.run();
+    }
+  }
+
+  /** False if it has never had an object of a type. */
+  public boolean mayHave(ObjectType type) {
+    return objectTypes.contains(type.name());
   }
 
   /** Counts the new size of an object that has changed in place. */

@@ -5,6 +5,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +37,9 @@ public final class Shard {
 
   /** Replaced only by a thread that holds both it and its successor. */
   volatile ShardLock lock;
+
+  /** See {@link Keyspace#onFirstObject}; by the name of the type. */
+  Map<String, Runnable> objectTasks = Map.of();
 
   private final int index;
   private final int slots;

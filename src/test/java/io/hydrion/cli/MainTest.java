@@ -138,7 +138,8 @@ class MainTest {
     if (isCluster) {
       assertThat(ask(port, "CLUSTER INFO")).contains("cluster_size:3", "cluster_known_nodes:6");
     } else {
-      for (String type : "string hash list set zset stream array table TopK-TYPE".split(" ", -1)) {
+      for (String type :
+          "string hash list set zset stream array table TopK-TYPE TSDB-TYPE".split(" ", -1)) {
         assertThat(ask(port, "SCAN 0 COUNT 10000 TYPE " + type)).as(type).doesNotEndWith("*0\r\n");
       }
     }

@@ -226,6 +226,22 @@ class ConsoleTest extends ConsoleFixture {
     askSketch("prices", "123.5", "2", "below it: 0.5");
   }
 
+  @Test
+  void timeSeries_isDrawn_andAggregated() {
+    call("TS.CREATE", "empty");
+    call("TS.CREATE", "heat", "LABELS", "room", "kitchen");
+    call("TS.CREATERULE", "heat", "empty", "AGGREGATION", "avg", "1000000000");
+    call("EVAL", "for i = 1, 1000 do redis.call('TS.ADD', 'heat', i * 60000, i % 2 * 64) end", "0");
+    open("keys");
+    showKey("heat");
+    browser.sees("room=kitchen", "1,000", "avg every 1,000,000,000 ms", "avg of 120,000 ms");
+    browser.has(".chart canvas", 1);
+    browser.click("Last hour");
+    browser.sees("Every sample");
+    showKey("empty");
+    browser.sees("No samples", "Compaction of");
+  }
+
   private void askSketch(String key, String shown, String item, String answer) {
     showKey(key);
     browser.sees(shown);

@@ -115,6 +115,16 @@ class LargeAllocationsTest extends CommandTest {
   }
 
   @Test
+  void timeSeries_askTheHeap() throws IOException {
+    String uses =
+        """
+        TS.ADD s 0 1 LABELS l v; TS.ADD s 300000 2; TS.RANGE s - + AGGREGATION sum 1 EMPTY
+        TS.MRANGE - + AGGREGATION sum 1 EMPTY FILTER l=v GROUPBY l REDUCE p50; DUMP s; DEBUG RELOAD
+        """;
+    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+  }
+
+  @Test
   void tables_askTheHeap() throws IOException {
     assertThatAllAsk(directory, this::useTables);
   }

@@ -35,6 +35,7 @@ final class CommandPages {
           Map.entry("pubsub", "Pub/Sub"),
           Map.entry("sorted-set", "Sorted set"),
           Map.entry("tdigest", "t-digest"),
+          Map.entry("timeseries", "Time series"),
           Map.entry("topk", "Top-k"),
           Map.entry("transactions", "Transaction"));
 
@@ -48,6 +49,7 @@ final class CommandPages {
           "cluster", "operate/cluster",
           "event", "guides/events",
           "json", "guides/json",
+          "timeseries", "guides/time-series",
           "table", "guides/tables");
 
   private final Map<String, List<CommandSpec>> groups = new TreeMap<>();

@@ -28,7 +28,7 @@ class ReferenceTest {
 
   /** Redis has these as modules, which its list of commands lacks. */
   private static final Set<String> MODULES =
-      Set.of("json", "bloom", "cuckoo", "cms", "topk", "tdigest");
+      Set.of("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "timeseries");
 
   private static CommandPages commands;
 

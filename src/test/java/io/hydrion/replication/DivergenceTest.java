@@ -114,7 +114,7 @@ class DivergenceTest extends StoreServers {
         "SET a x; INCR a",
         "SET a x; MULTI; LPUSH a 1; SET b 1; EXEC",
         "JSON.SET a $ [1]; JSON.SET a $[5] 2",
-        "TS.ADD a 1 1",
+        "GRAPH.QUERY a b",
         "MULTI; SET a; EXEC"
       })
   void failedWrite_isNotAcknowledged_butShown_andRepaired(String commands) throws IOException {
@@ -159,7 +159,7 @@ class DivergenceTest extends StoreServers {
   @ParameterizedTest
   @CsvSource({
     "replica-read-only no, SET a x; INCR a, 1",
-    "rdb-skip-unknown-types yes, TS.ADD a 1 1, 1",
+    "rdb-skip-unknown-types yes, GRAPH.QUERY a b, 1",
     "replica-read-only yes, BF.RESERVE f 0.01 1 NONSCALING; BF.MADD f a b c; BF.ADD f d, 0"
   })
   void errorThatIsToBeExpected_keepsTheLink(String directive, String commands, String errors)

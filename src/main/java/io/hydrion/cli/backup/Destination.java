@@ -1,11 +1,14 @@
 package io.hydrion.cli.backup;
 
+import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.store.Partition;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -100,11 +103,38 @@ final class Destination {
   void add(CommandRouter router, RdbPayloads.Key key) throws IOException {
     keys.incrementAndGet();
     lastingKeys.addAndGet(key.mayExpire() ? 0 : 1);
+    if (map.isCluster() && hasRuleBeyondSlot(key)) {
+      throw new TransferException(
+          "the time series '%s' has a rule into another slot; in a cluster, both keys need one hash tag"
+              .formatted(Printable.line(Bytes.string(key.name()))));
+    }
     if (key.payload().size() > PAYLOAD_MAX && key.hasElements()) {
       addInParts(router, key);
       return;
     }
     router.add(key.database(), key.name(), reply -> {}, restoreCommand(key).toArray());
+  }
+
+  private static boolean hasRuleBeyondSlot(RdbPayloads.Key key) throws IOException {
+    boolean[] has = {false};
+    try {
+      key.readObject(
+          saved -> {
+            try {
+              has[0] =
+                  saved.moduleName().equals(TimeSeries.TYPE.moduleName())
+                      && TimeSeries.TYPE.loader().load(saved, Long.MAX_VALUE)
+                          instanceof TimeSeries series
+                      && !series.rules().isEmpty()
+                      && series.linksBeyond(ShardMap.slot(key.name()));
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+    return has[0];
   }
 
   static List<Object> restoreCommand(RdbPayloads.Key key) {

@@ -302,6 +302,11 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
             write(words[i], "JSON.SET", words[i], words[i + 1], words[i + 2]);
           }
         }
+        case "ts.madd" -> {
+          for (int i = 1; i + 2 < words.length; i += 3) {
+            write(words[i], words[0], words[i], words[i + 1], words[i + 2]);
+          }
+        }
         default -> {
           int key = Math.min(KEY_IS_SECOND.contains(name) ? 2 : 1, words.length - 1);
           write(words[key], (Object[]) words);

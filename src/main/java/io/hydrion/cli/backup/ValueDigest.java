@@ -5,6 +5,8 @@ import io.hydrion.module.json.JsonBudget;
 import io.hydrion.module.json.JsonCursor;
 import io.hydrion.module.json.JsonKind;
 import io.hydrion.module.json.service.JsonValue;
+import io.hydrion.module.timeseries.SampleView;
+import io.hydrion.module.timeseries.TimeSeries;
 import io.hydrion.persistence.rdb.RdbReader;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -72,12 +74,22 @@ final class ValueDigest implements ValueSink {
   @Override
   public void object(ModuleInput saved) {
     add('o', saved.moduleName().hashCode());
-    if (saved.moduleName().equals(JsonValue.TYPE.moduleName())) {
-      try {
+    try {
+      if (saved.moduleName().equals(JsonValue.TYPE.moduleName())) {
         addJson(0, ((JsonValue) JsonValue.TYPE.loader().load(saved, Long.MAX_VALUE)).document());
-      } catch (IOException e) {
-        throw new RdbFormatException(String.valueOf(e.getMessage()));
+      } else if (saved.moduleName().equals(TimeSeries.TYPE.moduleName())) {
+        addSeries((TimeSeries) TimeSeries.TYPE.loader().load(saved, Long.MAX_VALUE));
       }
+    } catch (IOException e) {
+      throw new RdbFormatException(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /** Values count as floats: each server computes its compactions, and rounds in its own way. */
+  private void addSeries(TimeSeries series) {
+    add('T', series.options().retentionMillis(), SeededHash.of(series.labels().packed()));
+    for (SampleView.Cursor sample = series.all().cursor(); sample.next(); ) {
+      add('t', sample.time(), Float.floatToIntBits((float) sample.value()));
     }
   }
 

@@ -86,14 +86,21 @@ public final class DumpCommands {
       out.nil();
       return;
     }
-    RdbOutput payload = payload(request, entry);
+    RdbOutput payload = payload(request, entry, false);
     out.bulk(payload.array(), 0, payload.size());
   }
 
-  /** The payload of a key that has just been looked up. */
+  /** The payload of a key that has just been looked up, with its links to other keys. */
   static RdbOutput payload(Request request, Entry entry) {
+    return payload(request, entry, true);
+  }
+
+  private static RdbOutput payload(Request request, Entry entry, boolean hasLinks) {
     RdbOutput payload = new RdbOutput(request.settings().get(RDBCOMPRESSION));
     RdbWriter writer = new RdbWriter(payload);
+    if (!hasLinks) {
+      writer.omitLinks();
+    }
     writer.writeValue(request.db().partition(entry), entry);
     RdbWriter.endPayload(payload, writer.version());
     return payload;

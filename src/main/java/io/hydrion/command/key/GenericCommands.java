@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
+import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
@@ -21,8 +22,12 @@ import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Commands for keys of any type: existence, names, other databases. */
@@ -57,14 +62,14 @@ public final class GenericCommands {
               .summary("Moves a key to another database.")
               .event("move_to")
               .run(GenericCommands::move),
-          row("RENAME", 3, "generic", "1.0.0", WRITE, "key newkey")
+          row("RENAME", 3, "generic", "1.0.0", WRITE | FOLLOWS_LINKS, "key newkey")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "OW UPDATE")
               .complexity("O(1)")
               .summary("Renames a key, replacing any key that has the new name.")
               .event("rename_to")
               .run(GenericCommands::rename),
-          row("RENAMENX", 3, "generic", "1.0.0", WRITE | FAST, "key newkey")
+          row("RENAMENX", 3, "generic", "1.0.0", WRITE | FAST | FOLLOWS_LINKS, "key newkey")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "OW INSERT")
               .complexity("O(1)")
@@ -313,12 +318,58 @@ public final class GenericCommands {
     Database db = request.db();
     Entry source = request.key(1);
     reread(db, source);
+    ObjectValue value = source.isObject() ? db.partition(source).object(source) : null;
+    Map<ByteKey, ObjectValue> partners = Map.of();
+    if (value != null && !value.links().isEmpty()) {
+      partners = partners(request, value);
+      db.write(renamed); // those lookups may have moved both records
+      reread(db, source);
+    }
     ValueType old = Database.typeOf(renamed);
     db.storeMoved(renamed, db.index(), source);
+    if (value != null) {
+      relink(request, value, partners);
+    }
     reread(db, source);
     db.delete(source, "rename_from");
     db.signalChange(renamed, KeyspaceEvents.GENERIC, "rename_to");
     db.signalOverwritten(renamed, old);
+  }
+
+  /** The values that link back to one that is being renamed, unless it replaces them. */
+  private static Map<ByteKey, ObjectValue> partners(Request request, ObjectValue value) {
+    ByteKey from = new ByteKey(request.copy(1));
+    ByteKey to = new ByteKey(request.copy(2));
+    Map<ByteKey, ObjectValue> partners = new HashMap<>();
+    for (ByteKey name : value.links()) {
+      Entry entry = request.linkedKey(name);
+      if (!name.equals(to) && !name.equals(from) && request.db().peek(entry) && entry.isObject()) {
+        ObjectValue partner = request.db().partition(entry).object(entry);
+        if (partner.links().contains(from)) {
+          partners.put(name, partner);
+        }
+      }
+    }
+    return partners;
+  }
+
+  /** Tells the partners of a value its new name, and removes its other links. */
+  private static void relink(
+      Request request, ObjectValue value, Map<ByteKey, ObjectValue> partners) {
+    for (ByteKey name : value.links()) {
+      if (partners.get(name) instanceof ObjectValue partner) {
+        partner.relink(new ByteKey(request.copy(1)), new ByteKey(request.copy(2)));
+        recount(request, request.linkedKey(name));
+      } else {
+        value.relink(name, null);
+        recount(request, request.key(2, new Entry()));
+      }
+    }
+  }
+
+  private static void recount(Request request, Entry entry) {
+    reread(request.db(), entry);
+    request.db().partition(entry).recountObject(entry);
   }
 
   private static void touch(Request request, RespWriter out) {

@@ -3,6 +3,7 @@ package io.hydrion.command.script;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_FLUSH;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.*;
+import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
 
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
@@ -16,7 +17,8 @@ import java.util.List;
 
 /** EVAL and its variants, and SCRIPT, which manages the script cache. */
 public final class ScriptCommands {
-  static final int RUNS = NOSCRIPT | STALE | SKIP_MONITOR | NO_MANDATORY_KEYS | UNDECLARED_KEYS;
+  static final int RUNS =
+      NOSCRIPT | STALE | SKIP_MONITOR | NO_MANDATORY_KEYS | UNDECLARED_KEYS | FOLLOWS_LINKS;
   static final String WRITTEN_KEYS =
       "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE";
   static final String READ_KEYS =

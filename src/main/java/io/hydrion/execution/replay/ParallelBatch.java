@@ -94,6 +94,7 @@ public final class ParallelBatch {
         || !command.has(CommandFlags.WRITE)
         || request.hasFlag(
             CommandFlags.UNDECLARED_KEYS
+                | CommandFlags.FOLLOWS_LINKS // an earlier command of the batch may make the link
                 | CommandFlags.LONG
                 | CommandFlags.BLOCKING
                 | CommandFlags.ALL_SHARDS)) {

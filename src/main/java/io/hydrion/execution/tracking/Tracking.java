@@ -194,7 +194,7 @@ public final class Tracking implements KeyListener {
 
   /**
    * Event streams are no keys, and clients can't tell which keys a pattern of SORT_RO stands for.
-   * Nor does this node learn what a forwarded script reads.
+   * Nor does this node learn what a forwarded script reads, or a client where a value links to.
    */
   private static boolean readsMoreThanItsKeys(CommandSpec command, Arguments arguments) {
     if (command.runsScript()) {
@@ -208,7 +208,8 @@ public final class Tracking implements KeyListener {
         }
       }
     }
-    return command.has(CommandTrait.EXTERNAL_STATE);
+    return command.has(CommandTrait.EXTERNAL_STATE)
+        || (command.flags(arguments) & CommandFlags.FOLLOWS_LINKS) != 0;
   }
 
   private static void forEachKey(CommandSpec command, Arguments arguments, Consumer<byte[]> to) {

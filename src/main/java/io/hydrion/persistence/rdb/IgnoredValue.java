@@ -4,10 +4,11 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
 
 /** Ignores a value. */
-public final class IgnoredValue implements ValueSink {
+public class IgnoredValue implements ValueSink {
   public static final IgnoredValue INSTANCE = new IgnoredValue();
 
-  private IgnoredValue() {}
+  /** For a sink that wants only one type. */
+  protected IgnoredValue() {}
 
   @Override
   public void string(RdbString value) {}

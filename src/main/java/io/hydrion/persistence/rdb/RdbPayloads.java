@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +57,22 @@ public final class RdbPayloads {
     public boolean mayExpire() {
       return expireAt != Partition.NEVER
           || (type() >= RdbType.HASH_METADATA_DRAFT && type() <= RdbType.HASH_LISTPACK_EX);
+    }
+
+    /** Passes its value on, if that belongs to a module. */
+    public void readObject(Consumer<ModuleInput> to) {
+      if (type() == RdbType.MODULE_2) {
+        int end = payload.size() - FOOT;
+        ValueSink sink =
+            new IgnoredValue() {
+              @Override
+              public void object(ModuleInput saved) {
+                to.accept(saved);
+              }
+            };
+        new RdbReader(payload.array(), 0, end, Bytes.getShort(payload.array(), end), sink)
+            .readValue();
+      }
     }
 
     /** Whether {@link #writeCommands} divides it. */

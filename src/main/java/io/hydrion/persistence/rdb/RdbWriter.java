@@ -49,12 +49,18 @@ public final class RdbWriter {
 
   private final RdbOutput out;
   private int version = VERSION;
+  private boolean hasLinks = true;
 
   /** The entry whose key goes between type and value; null: none. */
   private @Nullable Entry named;
 
   public RdbWriter(RdbOutput out) {
     this.out = out;
+  }
+
+  /** Leaves the {@linkplain ObjectValue#links links} of objects out from now on. */
+  public void omitLinks() {
+    hasLinks = false;
   }
 
   /** The RDB version that a reader of everything written so far must support. */
@@ -102,7 +108,11 @@ public final class RdbWriter {
       case OBJECT -> {
         begin(RdbType.MODULE_2);
         ObjectValue object = (ObjectValue) value;
-        RdbModules.write(out, object.type().moduleName(), object.type().version(), object::save);
+        RdbModules.write(
+            out,
+            object.type().moduleName(),
+            object.type().version(),
+            items -> object.save(items, entry.copyKey(), hasLinks));
       }
       case STRING -> throw new IllegalStateException("a string has no elements");
     }

@@ -72,6 +72,13 @@ public final class CommandFlags {
   /** May be called without keys, although it accepts some. */
   public static final int NO_MANDATORY_KEYS = 1 << 28;
 
+  /**
+   * May touch the keys that the values of its keys link to, as a time series does to its
+   * compactions. Once a link of the server leaves its slot, this implies {@link #UNDECLARED_KEYS}.
+   * Not shown by COMMAND.
+   */
+  public static final int FOLLOWS_LINKS = 1 << 29;
+
   /** Flags with an empty name are not shown, such as may_replicate, which Redis hides. */
   private static final String[] NAMES = {
     "write",

@@ -162,7 +162,8 @@ public final class CommandSpec {
           "cuckoo",
           "cms",
           "topk",
-          "tdigest");
+          "tdigest",
+          "timeseries");
 
   private void validate() {
     check(arity != 0, "arity 0");

@@ -233,6 +233,11 @@ public final class AclRules {
         .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments, database) == null);
   }
 
+  /** Whether one selector allows both a database and reading a key. */
+  public boolean allowReading(int database, byte[] key) {
+    return all().stream().anyMatch(selector -> selector.allowsReading(database, key));
+  }
+
   /** Whether one selector allows both a database and some access to a key. */
   public boolean allowKey(int database, byte[] key) {
     return root.allowsKey(database, key)

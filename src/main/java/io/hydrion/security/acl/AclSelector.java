@@ -301,6 +301,15 @@ final class AclSelector {
         && (hasAllKeys || keys.stream().anyMatch(pattern -> Glob.matches(pattern.bytes(), key)));
   }
 
+  boolean allowsReading(int database, byte[] key) {
+    return databases().has(database)
+        && (hasAllKeys
+            || keys.stream()
+                .anyMatch(
+                    pattern ->
+                        pattern.allows(KeyPattern.READ) && Glob.matches(pattern.bytes(), key)));
+  }
+
   private boolean allowsKey(Arguments arguments, int i, int access) {
     for (KeyPattern pattern : keys) {
       if (pattern.allows(access) && matches(pattern.bytes(), arguments, i)) {

@@ -1,7 +1,11 @@
 package io.hydrion.store.object;
 
+import io.hydrion.util.ByteKey;
+import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A value that is a Java object. Its methods are called under the lock of its key's shard, except
@@ -19,6 +23,36 @@ public interface ObjectValue extends Value {
    * of the append log all use this.
    */
   void save(ModuleOutput out) throws IOException;
+
+  /**
+   * As above, for a type whose format includes the name of its key, or its {@link #links}.
+   *
+   * @param hasLinks false for DUMP, whose payload may be restored under any name
+   */
+  default void save(ModuleOutput out, byte[] key, boolean hasLinks) throws IOException {
+    save(out);
+  }
+
+  /**
+   * The other keys of its database that commands on it may use. A link counts only while the value
+   * of that key links back, so deleting or replacing either key needs no lock but its own.
+   */
+  default List<ByteKey> links() {
+    return List.of();
+  }
+
+  /** Gives one of its {@link #links} another name; null removes it. */
+  default void relink(ByteKey from, @Nullable ByteKey to) {}
+
+  /** Whether it links to a key outside a slot. */
+  default boolean linksBeyond(int slot) {
+    for (ByteKey link : links()) {
+      if (Slots.of(link.bytes(), 0, link.bytes().length) != slot) {
+        return true;
+      }
+    }
+    return false;
+  }
 
   /** An object with the same content that changes independently, for COPY. */
   default ObjectValue copy() {

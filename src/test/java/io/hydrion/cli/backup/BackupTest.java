@@ -114,6 +114,20 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  void timeSeries_comeBackWithTheirRules() throws Exception {
+    Hydrion source = server();
+    call(source, "TS.CREATE a");
+    call(source, "TS.CREATE b LABELS l v");
+    call(source, "TS.CREATERULE a b AGGREGATION sum 10");
+    call(source, "TS.ADD a 1 2");
+    assertSucceeds(backup(source.port()));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    call(target, "TS.ADD a 10 1");
+    assertThat(call(target, "TS.MGET FILTER l=v")).isEqualTo("[[b, [], [0, 2]]]");
+  }
+
+  @Test
   void server_comesBackWithEverything() throws Exception {
     Hydrion source = server();
     fill(source);

@@ -186,6 +186,24 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  void timeSeries_areSpreadOverACluster_unlessARuleCrossesSlots() throws Exception {
+    Hydrion source = server();
+    Stream.of("TS.ADD b 1 1", "TS.CREATE {a}s", "TS.CREATE {a}d")
+        .forEach(command -> call(source, command));
+    call(source, "TS.CREATERULE {a}s {a}d AGGREGATION sum 10");
+    call(source, "TS.ADD {a}s 1 2");
+    Hydrion target = cluster(2).getFirst();
+    Running running = follow(deployment(source.port()), target);
+    call(source, "TS.MADD b 2 2 {a}s 2 3 {a}s 10 1");
+    running.finish();
+    assertThat(call(target, "TS.GET {a}d") + call(target, "TS.GET b")).isEqualTo("[0, 5][2, 2]");
+
+    call(target, "FLUSHALL");
+    call(source, "RENAME {a}d {b}d");
+    follow(deployment(source.port()), target).assertFailsWith("has a rule into another slot");
+  }
+
+  @Test
   void brokenConnection_isResumedInItsDatabase() throws Exception {
     Hydrion source = server();
     Hydrion target = server();

@@ -17,6 +17,7 @@ import io.hydrion.module.table.format.TableLog.Definition;
 import io.hydrion.module.table.service.KeyScan.Page;
 import io.hydrion.module.table.service.KeyScan.Source;
 import io.hydrion.module.table.service.TableChanges.Loaded;
+import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
@@ -27,6 +28,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -42,8 +44,10 @@ final class CacheTables {
 
   private final TableService tables;
   private final Supplier<@Nullable Cluster> cluster;
+  private final LabelIndex labels;
 
-  CacheTables(TableService tables, Supplier<@Nullable Cluster> cluster) {
+  CacheTables(TableService tables, Supplier<@Nullable Cluster> cluster, LabelIndex labels) {
+    this.labels = labels;
     this.tables = tables;
     this.cluster = cluster;
   }
@@ -77,8 +81,10 @@ final class CacheTables {
 
   /** TABLE.LOAD with FROM. */
   void load(Request request) {
-    boolean replaces = request.argc() == 6 && request.is(5, "replace");
-    if (request.argc() != 5 && !replaces && !(request.argc() == 6 && request.is(5, "append"))) {
+    int last = request.argc() - 1;
+    boolean replaces = last > 4 && request.is(last, "replace");
+    int end = replaces || (last > 4 && request.is(last, "append")) ? last : last + 1;
+    if (end < 5 || (end > 5 && !request.is(3, "series"))) {
       throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
@@ -86,15 +92,34 @@ final class CacheTables {
         request.db().write(entry)
             ? Definition.of(TableAccess.table(request, entry).version())
             : null;
-    Load load = new Load(request, old);
+    if (request.is(3, "series")) {
+      Query query = tables.query(TableChanges.MILLIS_MAX);
+      SeriesTable series = new SeriesTable(labels, request, end, query);
+      await(request, query, () -> series.load(old, replaces), old, true);
+    } else {
+      Load load = new Load(request, old);
+      Callable<Loaded> task = () -> old == null ? load.intoNewTable() : load.into(old, replaces);
+      await(request, load.query, task, old, load.source.hasFields());
+    }
+  }
+
+  /**
+   * @param hasFields whether the values decide what the columns of a new table are
+   */
+  private void await(
+      Request request,
+      Query query,
+      Callable<Loaded> task,
+      @Nullable Definition old,
+      boolean hasFields) {
     request.memory().reserveToWait();
     new WaitingTask<>(
             tables,
-            load.query,
+            query,
             false,
-            () -> old == null ? load.intoNewTable() : load.into(old, replaces),
+            task,
             (again, to, loaded) -> {
-              if (old == null && loaded.rows() == 0 && load.source.hasFields()) {
+              if (old == null && loaded.rows() == 0 && hasFields) {
                 to.integer(0); // a table without the fields would leave them out of later loads
               } else {
                 TableChanges.finishLoad(again, to, loaded, old);

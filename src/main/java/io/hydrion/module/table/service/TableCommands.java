@@ -21,6 +21,7 @@ import io.hydrion.module.table.plan.Optimizer;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.service.TableCursors.Cursor;
 import io.hydrion.module.table.service.TableCursors.Owner;
+import io.hydrion.module.timeseries.command.LabelIndex;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -76,8 +77,9 @@ public final class TableCommands {
   private final TableChanges changes;
   private final CacheTables cache;
 
-  public TableCommands(TableService tables, Supplier<@Nullable Cluster> cluster) {
-    cache = new CacheTables(tables, cluster);
+  public TableCommands(
+      TableService tables, Supplier<@Nullable Cluster> cluster, LabelIndex labels) {
+    cache = new CacheTables(tables, cluster, labels);
     this.tables = tables;
     changes = new TableChanges(tables);
   }
@@ -150,11 +152,12 @@ public final class TableCommands {
         row("TABLE.LOAD", -3, "table", SINCE, WRITE | DENYOOM | ALONE)
             .syntax(
                 "key <<[FORMAT <ARROW | CSV | PARQUET>] data> | <FROM <HASHES | JSON | KEYS>"
-                    + " pattern>> [APPEND | REPLACE]"
+                    + " pattern> | <FROM SERIES condition [condition ...]>> [APPEND | REPLACE]"
                     + LOAD_OPTIONS)
             .keys(1, 1, 1, "RW INSERT")
             .complexity("O(N), N = bytes; with FROM, N = keys of the database")
-            .summary("Adds the rows of a file, or keys, to a table, or puts them in its place.")
+            .summary(
+                "Adds the rows of a file, keys or samples to a table, or puts them in its place.")
             .event("table.load")
             .run(refusing(this::load)),
         row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | ALONE, "key")

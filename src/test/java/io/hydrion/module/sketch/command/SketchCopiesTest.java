@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Sketches in logs, snapshots and chunks, on replicas and on disk. */
 class SketchCopiesTest extends StoreServers {
-  private static final String UNKNOWN = "1 of 'TSDB-TYPE' version 8, 1 of 'vectorset' version 0";
+  private static final String UNKNOWN = "1 of 'vectorset' version 0";
 
   private final RandomSketches commands = new RandomSketches(1);
 
@@ -167,7 +167,7 @@ class SketchCopiesTest extends StoreServers {
     assertThatThrownBy(() -> start("a", "save 3600 1")).hasStackTraceContaining(UNKNOWN);
 
     HydrionClient client = start("a", "save 3600 1", "rdb-skip-unknown-types yes").client();
-    check(client, "DBSIZE", 5L);
+    check(client, "DBSIZE", 6L);
     check(client, "BF.MEXISTS bf a c d", List.of(1L, 1L, 0L));
     check(client, "CF.MEXISTS cf a b", List.of(1L, 0L));
     check(client, "CMS.QUERY cms a", List.of(5L));

@@ -16,8 +16,8 @@ function stacked(series) {
   return series.map(({values}) => (sums = values.map((value, at) => value + (sums[at] ?? 0)))).reverse();
 }
 
-/** x is in milliseconds unless there is a formatX. A series has a name and values. */
-export function Chart({x, series, format, formatX, top, isBytes, isStacked, isDiscrete, height = 190}) {
+/** x is in milliseconds unless there is a formatX. A series has a name and values. The y axis includes 0, unless it isFitted. */
+export function Chart({x, series, format, formatX, top, isFitted, isBytes, isStacked, isDiscrete, height = 190}) {
   const box = useRef();
   const plot = useRef();
   const [pointed, setPointed] = useState(null);
@@ -38,7 +38,7 @@ export function Chart({x, series, format, formatX, top, isBytes, isStacked, isDi
       padding: [10, 20, 0, 0],
       legend: {show: false},
       cursor: {y: false, drag: {x: false}, ...(isStacked && {points: {show: false}})},
-      scales: {x: {time: !formatX}, y: {range}},
+      scales: {x: {time: !formatX}, y: isFitted ? {} : {range}},
       series: [{}, ...(isStacked ? lines.reverse() : lines)],
       axes: [
         {...AXIS, size: 28, space: 80, grid: {show: false}, values: formatX ? (_, ticks) => ticks.map(formatX) : TIMES, ...(isDiscrete && {splits: x})},

@@ -116,6 +116,7 @@ export const TYPES = {
     page: (key, from, count) => ['TABLE.QUERY_RO', 1, key, 'LIMIT', from, count + 1],
     rows: ([columns, types, items], from, count) => ({columns, types, ...ranked(rows => rows)(items, from, count)}),
   },
+  'TSDB-TYPE': {label: 'series'},
   ...SKETCHES,
 };
 

@@ -8,6 +8,7 @@ import {go, link, useLoad, useState} from './hooks.js';
 import {JsonValue} from './json.js';
 import {formatted} from './layout.js';
 import {gridColumns} from './results.js';
+import {SeriesValue} from './series.js';
 import {SKETCHES, SketchValue} from './sketch.js';
 import {change, changeIf, conflict, JSON_TYPE, typeLabel, TYPES} from './types.js';
 import {Badge, Card, Empty, Facts, html, IconButton, Loaded, Table} from './ui.js';
@@ -125,7 +126,7 @@ function Collection({store, name, type, version, onChange}) {
   <//>`;
 }
 
-const viewerOf = type => ({string: StringValue, [JSON_TYPE]: JsonValue}[type] ?? (type in SKETCHES ? SketchValue : Collection));
+const viewerOf = type => ({string: StringValue, [JSON_TYPE]: JsonValue, 'TSDB-TYPE': SeriesValue}[type] ?? (type in SKETCHES ? SketchValue : Collection));
 
 export function Value({store, name, onChange}) {
   const [version, setVersion] = useState(0);

@@ -1,0 +1,130 @@
+package io.hydrion.module.table.service;
+
+import io.hydrion.execution.Request;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.memory.Reservation;
+import io.hydrion.module.table.Schema;
+import io.hydrion.module.table.cpu.Query;
+import io.hydrion.module.table.data.MemoryTracker;
+import io.hydrion.module.table.data.TableException;
+import io.hydrion.module.table.data.Type;
+import io.hydrion.module.table.data.Utf8;
+import io.hydrion.module.table.format.FieldRows;
+import io.hydrion.module.table.format.TableLog;
+import io.hydrion.module.table.format.TableLog.Definition;
+import io.hydrion.module.table.service.TableChanges.Loaded;
+import io.hydrion.module.timeseries.SampleList;
+import io.hydrion.module.timeseries.SeriesBudget;
+import io.hydrion.module.timeseries.command.LabelIndex;
+import io.hydrion.module.timeseries.command.SeriesSearch;
+import io.hydrion.module.timeseries.command.SeriesSearch.Match;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.util.Bytes;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** One TABLE.LOAD FROM SERIES: a row for each sample. Used by one thread at a time. */
+final class SeriesTable implements SeriesBudget {
+  private static final String KEY = "__key";
+  private static final String TIME = "__time";
+  private static final String VALUE = "__value";
+
+  private final SeriesSearch search;
+  private final Query query;
+  private final Reservation replies;
+  private final MemoryTracker samples;
+
+  /**
+   * @param end the position after the last condition
+   */
+  SeriesTable(LabelIndex index, Request request, int end, Query query) {
+    search = SeriesSearch.ofAllSamples(index, request, 4, end);
+    this.query = query;
+    replies = request.worker().context().budget().work().reservation(MemoryBudget.Part.COMMANDS);
+    samples = MemoryTracker.of(query.memory());
+  }
+
+  @Override
+  public void reserve(long bytes) {
+    samples.take(bytes);
+  }
+
+  @Override
+  public void step() {
+    query.check();
+  }
+
+  /**
+   * @param old null: the columns follow from the labels
+   */
+  Loaded load(@Nullable Definition old, boolean replaces) {
+    Collection<Match> matches = find();
+    Definition definition = old == null ? new Definition(infer(matches)) : old;
+    TableLog.Insertion rows =
+        TableLog.Insertion.of(
+            query,
+            insertion -> {
+              MemoryTracker batch = MemoryTracker.of(query.memory());
+              FieldRows to = new FieldRows(definition.schema(), KEY, batch, insertion::add);
+              matches.forEach(match -> add(match, to));
+              to.flush();
+              batch.releaseAll();
+            });
+    samples.releaseAll();
+    return Loaded.of(definition, rows, replaces || old == null, query);
+  }
+
+  private Collection<Match> find() {
+    try {
+      return search.run(this, replies);
+    } catch (CommandError | TierException e) {
+      throw TableException.refused(String.valueOf(e.getMessage()));
+    } catch (NoMemoryException e) {
+      throw new TableException(TableException.Reason.MEMORY, "no memory for the samples");
+    } finally {
+      replies.close();
+    }
+  }
+
+  private static Schema infer(Collection<Match> matches) {
+    FieldRows.Inference inference = new FieldRows.Inference();
+    boolean hasBinaryKey = false;
+    for (Match match : matches) {
+      List<byte[]> record = record(match);
+      inference.add(record);
+      hasBinaryKey |= !Utf8.isValid(record.getFirst(), 0, record.getFirst().length);
+    }
+    return inference.complete(
+        Schema.builder()
+            .column(KEY, hasBinaryKey ? Type.BYTES : Type.TEXT)
+            .column(TIME, Type.TIMESTAMP)
+            .column(VALUE, Type.F64));
+  }
+
+  /** The key of a series, and then its labels as fields. */
+  private static List<byte[]> record(Match match) {
+    List<byte[]> record = new ArrayList<>();
+    record.add(Bytes.of(match.key()));
+    match.labels().words().forEach(word -> record.add(Bytes.of(word)));
+    return record;
+  }
+
+  private void add(Match match, FieldRows to) {
+    List<byte[]> record = record(match);
+    int time = record.size() + 1;
+    int value = time + 2;
+    record.addAll(List.of(Bytes.of(TIME), Bytes.EMPTY, Bytes.of(VALUE), Bytes.EMPTY));
+    SampleList list = match.samples();
+    for (int i = 0; i < list.size(); i++) {
+      query.check();
+      record.set(time, Bytes.of(Instant.ofEpochMilli(list.time(i)).toString()));
+      record.set(value, Bytes.of(Double.toString(list.value(i))));
+      to.add(record);
+    }
+  }
+}

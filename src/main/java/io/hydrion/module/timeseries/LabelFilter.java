@@ -1,0 +1,85 @@
+package io.hydrion.module.timeseries;
+
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Conditions on labels, all of which must hold: {@code name=value}, {@code name=(one,other)} and
+ * {@code name=} for a missing label, and each of these with {@code !=}. Not changed once it is
+ * used.
+ */
+public final class LabelFilter {
+  /** The values of which a series must have one, by name. */
+  private final Map<String, Set<String>> allowed = new HashMap<>();
+
+  private final Map<String, Set<String>> forbidden = new HashMap<>();
+  private final Set<String> present = new HashSet<>();
+  private final Set<String> absent = new HashSet<>();
+
+  /** Adds a condition; false if it is malformed. */
+  public boolean add(String condition) {
+    int equals = condition.indexOf('=');
+    boolean isNegated = equals > 0 && condition.charAt(equals - 1) == '!';
+    if (equals < (isNegated ? 2 : 1)) {
+      return false;
+    }
+    String name = condition.substring(0, isNegated ? equals - 1 : equals);
+    String text = condition.substring(equals + 1);
+    if (text.isEmpty()) {
+      (isNegated ? present : absent).add(name);
+      return true;
+    } else if (text.startsWith("(") && !text.endsWith(")")) {
+      return false;
+    }
+    Set<String> values = new HashSet<>();
+    if (text.startsWith("(")) {
+      Collections.addAll(values, text.substring(1, text.length() - 1).split(",", -1));
+    } else {
+      values.add(text);
+    }
+    if (values.contains("") && !text.equals("()")) {
+      return false;
+    } else if (isNegated) {
+      forbidden.computeIfAbsent(name, any -> new HashSet<>()).addAll(values);
+    } else {
+      allowed.computeIfAbsent(name, any -> values).retainAll(values);
+      present.add(name);
+    }
+    return true;
+  }
+
+  /** Whether a condition names values, so that an index can find the series. */
+  public boolean hasMatcher() {
+    return !allowed.isEmpty();
+  }
+
+  /** Takes time by the number of labels, however many conditions there are. */
+  public boolean matches(Labels labels) {
+    int found = 0;
+    for (Map.Entry<String, String> label : labels.toMap().entrySet()) {
+      String name = label.getKey();
+      if (absent.contains(name)
+          || (allowed.get(name) instanceof Set<String> values && !values.contains(label.getValue()))
+          || forbidden.getOrDefault(name, Set.of()).contains(label.getValue())) {
+        return false;
+      }
+      found += present.contains(name) ? 1 : 0;
+    }
+    return found == present.size();
+  }
+
+  /** Lists of {@linkplain LabelPostings#term terms}; a match has one term of each. */
+  public List<long[]> terms() {
+    return allowed.entrySet().stream()
+        .map(
+            matcher ->
+                matcher.getValue().stream()
+                    .mapToLong(value -> LabelPostings.term(matcher.getKey(), value))
+                    .toArray())
+        .toList();
+  }
+}

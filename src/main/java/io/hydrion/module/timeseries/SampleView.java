@@ -1,0 +1,153 @@
+package io.hydrion.module.timeseries;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The samples that a series had in a range of time, and their two neighbors. Immutable. */
+public final class SampleView {
+  private final List<SampleChunk> chunks;
+  private final long horizon;
+  private final long from;
+  private final long to;
+
+  /**
+   * @param horizon samples before this time have outlived the retention
+   */
+  SampleView(List<SampleChunk> chunks, long horizon, long from, long to) {
+    this.chunks = chunks;
+    this.horizon = horizon;
+    this.from = Math.max(from, horizon);
+    this.to = to;
+  }
+
+  /** The same with one more sample, which is later than all of the series. */
+  SampleView with(Sample last) {
+    SampleCodec codec = new SampleCodec(last.time(), true);
+    codec.write(last.time(), last.value());
+    List<SampleChunk> more = new ArrayList<>(chunks);
+    more.add(codec.toChunk());
+    return new SampleView(more, horizon, from, to);
+  }
+
+  /** The chunks that it reads, which may have other samples too. */
+  public List<SampleChunk> chunks() {
+    return Collections.unmodifiableList(chunks);
+  }
+
+  /** How many samples those have. */
+  public long countMax() {
+    long count = 0;
+    for (SampleChunk chunk : chunks) {
+      count += chunk.count();
+    }
+    return count;
+  }
+
+  /** How many samples are in the range. */
+  public long count() {
+    long count = 0;
+    for (SampleChunk chunk : chunks) {
+      if (chunk.firstTime() >= from && chunk.lastTime() <= to) {
+        count += chunk.count();
+      } else {
+        for (Cursor cursor = new SampleView(List.of(chunk), 0, from, to).cursor();
+            cursor.next(); ) {
+          count++;
+        }
+      }
+    }
+    return count;
+  }
+
+  /** At least the time from its first sample to its last. */
+  long spanMax() {
+    return chunks.isEmpty()
+        ? 0
+        : Math.min(to, chunks.getLast().lastTime()) - Math.max(from, chunks.getFirst().firstTime());
+  }
+
+  /** The last sample before the range. */
+  @Nullable Sample before() {
+    return new Cursor(horizon, from - 1, true, SeriesBudget.UNLIMITED).first();
+  }
+
+  /** The first sample after the range. */
+  @Nullable Sample after() {
+    return to == Long.MAX_VALUE
+        ? null
+        : new Cursor(Math.max(horizon, to + 1), Long.MAX_VALUE, false, SeriesBudget.UNLIMITED)
+            .first();
+  }
+
+  /** Goes through the range, from the oldest sample on. */
+  public Cursor cursor() {
+    return cursor(false, SeriesBudget.UNLIMITED);
+  }
+
+  Cursor cursor(boolean isReverse, SeriesBudget budget) {
+    return new Cursor(from, to, isReverse, budget);
+  }
+
+  /** Decodes one chunk at a time. It begins before its first sample. */
+  public final class Cursor {
+    private final SampleList decoded = new SampleList(SeriesBudget.UNLIMITED);
+    private final SeriesBudget budget;
+    private final long low;
+    private final long high;
+    private final int step;
+    private int nextChunk;
+    private int at;
+    private int left;
+
+    private Cursor(long low, long high, boolean isReverse, SeriesBudget budget) {
+      this.low = low;
+      this.high = high;
+      this.budget = budget;
+      step = isReverse ? -1 : 1;
+      nextChunk = SampleChunk.search(chunks, isReverse ? high : low);
+      if (isReverse && (nextChunk == chunks.size() || chunks.get(nextChunk).firstTime() > high)) {
+        nextChunk--;
+      }
+    }
+
+    /** Moves to the next sample; false if there is none. */
+    public boolean next() {
+      at += step;
+      while (left <= 0) {
+        SampleChunk chunk =
+            nextChunk >= 0 && nextChunk < chunks.size() ? chunks.get(nextChunk) : null;
+        if (chunk == null || chunk.firstTime() > high || chunk.lastTime() < low) {
+          return false;
+        }
+        nextChunk += step;
+        budget.step();
+        decoded.clear();
+        decoded.add(chunk);
+        int start = decoded.search(low);
+        int end = high >= chunk.lastTime() ? decoded.size() : decoded.search(high + 1);
+        left = end - start;
+        at = step > 0 ? start : end - 1;
+      }
+      left--;
+      return true;
+    }
+
+    public long time() {
+      return decoded.time(at);
+    }
+
+    public double value() {
+      return decoded.value(at);
+    }
+
+    Sample sample() {
+      return new Sample(time(), value());
+    }
+
+    private @Nullable Sample first() {
+      return next() ? sample() : null;
+    }
+  }
+}

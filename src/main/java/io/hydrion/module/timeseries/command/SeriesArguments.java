@@ -1,0 +1,250 @@
+package io.hydrion.module.timeseries.command;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.module.timeseries.Aggregator;
+import io.hydrion.module.timeseries.DuplicatePolicy;
+import io.hydrion.module.timeseries.Labels;
+import io.hydrion.module.timeseries.SeriesOptions;
+import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.spec.Arguments;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.DoubleText;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Parses the arguments of the commands that write, with Redis's errors. */
+final class SeriesArguments {
+  static final String OPTIONS =
+      " [RETENTION milliseconds] [ENCODING <COMPRESSED | UNCOMPRESSED>] [CHUNK_SIZE size:integer]"
+          + " [DUPLICATE_POLICY policy] [<IGNORE milliseconds difference:double>]";
+
+  static final String LABELS = " [<LABELS label value [label value ...]>]";
+
+  /** Longer words are no keywords, and no numbers. */
+  static final int WORD_MAX = 1024;
+
+  private SeriesArguments() {}
+
+  static CommandError error(String text) {
+    return new CommandError(message(text));
+  }
+
+  static String message(String text) {
+    return "ERR TSDB: " + text;
+  }
+
+  static void require(boolean holds, String text) {
+    if (!holds) {
+      throw error(text);
+    }
+  }
+
+  static void requireArity(Request request, boolean holds) {
+    if (!holds) {
+      throw new CommandError(Errors.wrongArity(request.command().name()));
+    }
+  }
+
+  /** The position of a word among the arguments from one on; -1: none. */
+  static int find(Arguments call, int from, String word) {
+    for (int i = from; i < call.argc(); i++) {
+      if (call.is(i, word)) {
+        return i;
+      }
+    }
+    return -1;
+  }
+
+  /** An argument that may be missing. */
+  static long integer(Request request, int i, String error) {
+    require(i < request.argc() && request.isLong(i), error);
+    return request.longAt(i);
+  }
+
+  /** As {@link #integer}; it may be infinite. */
+  static double real(Request request, int i, String error) {
+    require(i < request.argc() && request.length(i) <= WORD_MAX, error);
+    double value = DoubleText.parse(request.bytes(i), request.offset(i), request.length(i));
+    require(!Double.isNaN(value), error);
+    return value;
+  }
+
+  /** As {@link #integer}. */
+  static String word(Request request, int i, String error) {
+    require(i < request.argc(), error);
+    return request.text(i, WORD_MAX);
+  }
+
+  /** The value of a sample: a number as JSON has them. */
+  static double value(Request request, int i, String error) {
+    double value = real(request, i, error);
+    require(isJson(request.bytes(i), request.offset(i), request.length(i)), error);
+    return value;
+  }
+
+  /** Whether a valid number is also one in JSON, unlike "inf", "+1", "01", "0x1", ".5" and "1.". */
+  private static boolean isJson(byte[] a, int off, int len) {
+    int end = off + len;
+    int first = a[off] == '-' ? off + 1 : off;
+    int point = Bytes.indexOf(a, first, end, '.');
+    return Character.isDigit(a[first])
+        && (a[first] != '0' || first + 1 == end || ".eE".indexOf(a[first + 1]) >= 0)
+        && (point < 0 || (point + 1 < end && Character.isDigit(a[point + 1])));
+  }
+
+  /** The time of a sample, or {@code *}. */
+  static long time(Request request, int i) {
+    if (request.is(i, "*")) {
+      return now(request);
+    }
+    long time = integer(request, i, "invalid timestamp");
+    require(time >= 0, "invalid timestamp, must be a nonnegative integer");
+    return time;
+  }
+
+  /** Another thread may have added a sample since {@link Request#now} was read. */
+  static long now(Request request) {
+    return request.clock().millis();
+  }
+
+  /** The start of a range, or {@code -}; or its end, or {@code +}. */
+  static long bound(Request request, int i, boolean isEnd) {
+    if (request.is(i, isEnd ? "+" : "-")) {
+      return isEnd ? Long.MAX_VALUE : 0;
+    }
+    String error = isEnd ? "wrong toTimestamp" : "wrong fromTimestamp";
+    require(integer(request, i, error) >= 0, error);
+    return request.longAt(i);
+  }
+
+  static DuplicatePolicy policy(Request request, int i) {
+    if (DuplicatePolicy.named(word(request, i, "Couldn't parse DUPLICATE_POLICY"))
+        instanceof DuplicatePolicy policy) {
+      return policy;
+    }
+    throw error("Unknown DUPLICATE_POLICY");
+  }
+
+  /** The aggregator at an argument, which the duration of its buckets follows. */
+  static Aggregator aggregator(Request request, int i) {
+    long duration = integer(request, i + 1, "Couldn't parse AGGREGATION");
+    if (Aggregator.named(request.text(i, WORD_MAX)) instanceof Aggregator aggregator) {
+      require(duration > 0, "bucketDuration must be greater than zero");
+      return aggregator;
+    }
+    throw error("Unknown aggregation type");
+  }
+
+  // ---- the options of a series
+
+  /*
+   * As in Redis, an option is found wherever it stands, and unknown words are ignored. Clients rely
+   * on that: some send options after LABELS, which takes all remaining arguments.
+   */
+
+  /** A series with the options and labels from an argument on, or else those of the server. */
+  static TimeSeries newSeries(Request request, int from) {
+    Settings settings = request.settings();
+    int encoding = find(request, from, "encoding");
+    boolean isCompressed;
+    if (encoding < 0) {
+      isCompressed =
+          find(request, from, "uncompressed") < 0
+              && (find(request, from, "compressed") >= 0
+                  || settings.get(TimeSeriesModule.TS_ENCODING).equals("compressed"));
+    } else {
+      requireArity(request, encoding + 1 < request.argc());
+      isCompressed = request.is(encoding + 1, "compressed");
+      require(
+          isCompressed || request.is(encoding + 1, "uncompressed"), "unknown ENCODING parameter");
+    }
+    SeriesOptions defaults =
+        new SeriesOptions(
+            settings.get(TimeSeriesModule.TS_RETENTION_POLICY),
+            settings.get(TimeSeriesModule.TS_CHUNK_SIZE_BYTES) & ~7,
+            isCompressed,
+            requireNonNull(
+                DuplicatePolicy.named(settings.get(TimeSeriesModule.TS_DUPLICATE_POLICY))),
+            settings.get(TimeSeriesModule.TS_IGNORE_MAX_TIME_DIFF),
+            settings.get(TimeSeriesModule.TS_IGNORE_MAX_VAL_DIFF));
+    Labels labels = labels(request, from, Labels.NONE);
+    return new TimeSeries(options(request, from, defaults), labels);
+  }
+
+  /** Some options, with the changes that the arguments make. */
+  static SeriesOptions options(Request request, int from, SeriesOptions old) {
+    int at = find(request, from, "retention");
+    long retention =
+        at < 0 ? old.retentionMillis() : integer(request, at + 1, "Couldn't parse RETENTION");
+    if (retention < 0) {
+      throw new CommandError("TSDB: Couldn't parse RETENTION");
+    }
+    at = find(request, from, "chunk_size");
+    long size = at < 0 ? old.chunkBytes() : integer(request, at + 1, "Couldn't parse CHUNK_SIZE");
+    require(
+        size >= SeriesOptions.CHUNK_BYTES_MIN
+            && size <= SeriesOptions.CHUNK_BYTES_MAX
+            && size % 8 == 0,
+        "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
+    at = find(request, from, "duplicate_policy");
+    DuplicatePolicy policy = at < 0 ? old.policy() : policy(request, at + 1);
+    at = find(request, from, "ignore");
+    String error = "Couldn't parse IGNORE";
+    long millis = at < 0 ? old.ignoredMillis() : integer(request, at + 1, error);
+    double difference = at < 0 ? old.ignoredDifference() : real(request, at + 2, error);
+    require(millis >= 0 && difference >= 0, "IGNORE arguments cannot be negative");
+    return new SeriesOptions(retention, (int) size, old.isCompressed(), policy, millis, difference);
+  }
+
+  static Labels labels(Request request, int from, Labels old) {
+    int at = find(request, from, "labels");
+    if (at < 0) {
+      return old;
+    }
+    List<String> words = new ArrayList<>();
+    long bytes = 0;
+    for (int i = at + 1; i + 1 < request.argc(); i += 2) {
+      bytes += 2L + request.length(i) + request.length(i + 1);
+      require(bytes <= Labels.BYTES_MAX, "the labels of a series take at most 1 MB");
+      String name = request.text(i);
+      String value = request.text(i + 1);
+      require(
+          !name.isEmpty()
+              && !value.isEmpty()
+              && value.chars().noneMatch(c -> c == '(' || c == ')' || c == ','),
+          "Couldn't parse LABELS");
+      words.add(name);
+      words.add(value);
+    }
+    return Labels.of(words);
+  }
+
+  /**
+   * Logs a command that has created a series with all its options, since another server may have
+   * other defaults.
+   *
+   * @param leading its words between the key and the options
+   */
+  static void logCreation(Request request, TimeSeries series, String... leading) {
+    if (!request.isLogged()) {
+      return;
+    }
+    SeriesOptions options = series.options();
+    List<String> words = new ArrayList<>(List.of(leading));
+    words.addAll(List.of("RETENTION", Long.toString(options.retentionMillis())));
+    words.addAll(List.of("ENCODING", options.isCompressed() ? "COMPRESSED" : "UNCOMPRESSED"));
+    words.addAll(List.of("CHUNK_SIZE", Integer.toString(options.chunkBytes())));
+    words.addAll(List.of("DUPLICATE_POLICY", options.policy().name()));
+    words.addAll(List.of("IGNORE", Long.toString(options.ignoredMillis())));
+    words.addAll(List.of(Double.toString(options.ignoredDifference()), "LABELS"));
+    words.addAll(series.labels().words());
+    Effects effect = request.effect(2 + words.size()).name(request).argument(request, 1);
+    words.forEach(effect::word);
+  }
+}

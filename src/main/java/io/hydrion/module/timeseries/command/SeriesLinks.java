@@ -1,0 +1,167 @@
+package io.hydrion.module.timeseries.command;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.timeseries.CompactionRule;
+import io.hydrion.module.timeseries.Sample;
+import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
+import io.hydrion.util.ByteKey;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The series that rules link to one key of a running command. They are locked when they are met.
+ */
+final class SeriesLinks implements TimeSeries.Destinations {
+  private final ModuleContext context;
+  private final Request request;
+  private final int argument;
+
+  /** The destinations that may have changed; null while none has been looked up. */
+  private @Nullable List<ByteKey> opened;
+
+  /** How many chunks the rules have read again. */
+  long chunksRead;
+
+  SeriesLinks(ModuleContext context, Request request, int argument) {
+    this.context = context;
+    this.request = request;
+    this.argument = argument;
+  }
+
+  /** The series at a key that has been looked up, and that must exist. */
+  static TimeSeries existing(Request request, Entry entry) {
+    if (request.db().object(entry, TimeSeries.class) instanceof TimeSeries series) {
+      return series;
+    }
+    throw SeriesArguments.error("the key does not exist");
+  }
+
+  /** Whether a record that exists is a series. Its value may be on disk. */
+  static boolean isSeries(Entry entry) {
+    return entry.type() == ValueType.OBJECT && entry.typeName().equals(TimeSeries.TYPE.name());
+  }
+
+  /** The series at a key that has been looked up; null if it has none, or another value. */
+  static @Nullable TimeSeries at(Request request, Entry entry) {
+    return entry.exists()
+            && entry.isObject()
+            && request.db().partition(entry).object(entry) instanceof TimeSeries series
+        ? series
+        : null;
+  }
+
+  private ByteKey key() {
+    return new ByteKey(request.copy(argument));
+  }
+
+  private @Nullable TimeSeries lookUp(ByteKey name) {
+    Entry entry = request.linkedKey(name);
+    if (!request.db().peek(entry)
+        && !request.isReplaying()
+        && context.cluster() instanceof Cluster cluster
+        && cluster.view().topology().target(entry.slot()) != null) {
+      throw new CommandError("TRYAGAIN Multiple keys request during rehashing of slot");
+    }
+    return at(request, entry);
+  }
+
+  /** The destination of one of its rules; null if that is gone. */
+  @Nullable TimeSeries destination(CompactionRule rule) {
+    ByteKey key = key();
+    return !rule.destination().equals(key)
+            && lookUp(rule.destination()) instanceof TimeSeries series
+            && key.equals(series.source())
+        ? series
+        : null;
+  }
+
+  /** Its rules whose destinations are there. */
+  List<CompactionRule> rules(TimeSeries series) {
+    return series.rules().stream().filter(rule -> destination(rule) != null).toList();
+  }
+
+  /** The series that has a rule for it; null if there is none. */
+  @Nullable TimeSeries source(TimeSeries series) {
+    return series.source() instanceof ByteKey name
+            && lookUp(name) instanceof TimeSeries source
+            && source.rule(key()) != null
+        ? source
+        : null;
+  }
+
+  /** The value of its source's open bucket, if it is a compaction. */
+  @Nullable Sample latest(TimeSeries series) {
+    return source(series) instanceof TimeSeries source
+        ? requireNonNull(source.rule(key())).latest(source)
+        : null;
+  }
+
+  /** The links of a series that lead nowhere any more. */
+  List<ByteKey> broken(TimeSeries series) {
+    List<ByteKey> broken = new ArrayList<>();
+    for (CompactionRule rule : series.rules()) {
+      if (destination(rule) == null) {
+        broken.add(rule.destination());
+      }
+    }
+    if (series.source() instanceof ByteKey name && source(series) == null) {
+      broken.add(name);
+    }
+    return broken;
+  }
+
+  @Override
+  public @Nullable TimeSeries open(CompactionRule rule) {
+    if (opened == null) {
+      opened = new ArrayList<>();
+    }
+    TimeSeries destination = destination(rule);
+    if (destination != null) {
+      opened.add(rule.destination());
+    }
+    return destination;
+  }
+
+  /** Only checks: each rule needs the memory for a moment. */
+  @Override
+  public void reserve(long bytes) {
+    request.memory().reserve(bytes);
+    request.memory().unreserve(bytes);
+  }
+
+  @Override
+  public void step() {
+    chunksRead++;
+  }
+
+  /** Signals the change of the opened destinations, and then that of the key. */
+  void signal(Entry entry, String destinationEvent) {
+    Database db = request.db();
+    if (opened != null) {
+      for (ByteKey name : opened) {
+        changed(request, request.linkedKey(name), destinationEvent);
+      }
+      boolean unused = db.peek(entry); // other lookups may have moved its record
+    }
+    db.changedObject(entry);
+  }
+
+  /** Looks up a series that has changed in place, and signals that. */
+  static void changed(Request request, Entry entry, String event) {
+    Database db = request.db();
+    boolean found = db.peek(entry);
+    assert found;
+    db.partition(entry).recountObject(entry);
+    db.changed(entry, KeyspaceEvents.MODULE, event);
+  }
+}

@@ -1,0 +1,173 @@
+package io.hydrion.module.timeseries.command;
+
+import static io.hydrion.module.timeseries.command.SeriesArguments.requireArity;
+import static io.hydrion.module.timeseries.command.TimeSeriesModule.row;
+import static io.hydrion.protocol.spec.CommandFlags.FAST;
+import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
+import static io.hydrion.protocol.spec.CommandFlags.MODULE;
+import static io.hydrion.protocol.spec.CommandFlags.READONLY;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.timeseries.CompactionRule;
+import io.hydrion.module.timeseries.RangeQuery;
+import io.hydrion.module.timeseries.Sample;
+import io.hydrion.module.timeseries.SampleChunk;
+import io.hydrion.module.timeseries.SampleList;
+import io.hydrion.module.timeseries.SampleView;
+import io.hydrion.module.timeseries.SeriesOptions;
+import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.ByteKey;
+import java.util.List;
+import java.util.Locale;
+
+/** The commands that read one time series. */
+final class SeriesReadCommands {
+  /** A range of more samples is read on another thread. These take up to about a millisecond. */
+  private static final int AT_ONCE_MAX = 8192;
+
+  private final ModuleContext context;
+
+  SeriesReadCommands(ModuleContext context) {
+    this.context = context;
+  }
+
+  List<CommandDefinition> table() {
+    return List.of(
+        withLatest("TS.GET", -2, READONLY | FAST, "key [LATEST]")
+            .complexity("O(1)")
+            .summary("Returns the last sample of a time series.")
+            .run(this::get),
+        row("TS.INFO", -2, READONLY | FAST | FOLLOWS_LINKS, "key [DEBUG]")
+            .keys(1, 1, 1, "RO ACCESS")
+            .complexity("O(N), N = chunks")
+            .summary("Returns the size, options, labels and rules of a time series.")
+            .run(this::info),
+        withLatest("TS.RANGE", -4, READONLY, "key " + RangeArguments.RANGE)
+            .complexity("O(N), N = samples in the range")
+            .summary("Returns or aggregates the samples of a time series in a range of time.")
+            .run((request, out) -> range(request, out, false)),
+        withLatest("TS.REVRANGE", -4, READONLY, "key " + RangeArguments.RANGE)
+            .complexity("O(N), N = samples in the range")
+            .summary("Works like TS.RANGE, from the latest sample back.")
+            .run((request, out) -> range(request, out, true)));
+  }
+
+  /** A command that reads the source of a compaction if it has LATEST. */
+  private static CommandDefinition.Builder withLatest(
+      String name, int arity, int flags, String syntax) {
+    return row(name, arity, flags | FOLLOWS_LINKS, syntax)
+        .keys(1, 1, 1, "RO ACCESS")
+        .flagsBy(
+            call ->
+                flags | MODULE | (SeriesArguments.find(call, 2, "latest") < 0 ? 0 : FOLLOWS_LINKS));
+  }
+
+  private void get(Request request, RespWriter out) {
+    requireArity(request, request.argc() <= 3);
+    TimeSeries series = SeriesLinks.existing(request, request.readKey(1));
+    boolean wantsLatest = request.argc() == 3;
+    SeriesArguments.require(!wantsLatest || request.is(2, "latest"), "wrong 3rd argument");
+    Sample latest = wantsLatest ? new SeriesLinks(context, request, 1).latest(series) : null;
+    if ((latest == null ? series.last() : latest) instanceof Sample last) {
+      SeriesReplies.sample(last.time(), last.value(), out);
+    } else {
+      out.array(0);
+    }
+  }
+
+  private void info(Request request, RespWriter out) {
+    requireArity(request, request.argc() <= 3);
+    TimeSeries series = SeriesLinks.existing(request, request.readKey(1));
+    boolean isDebug = request.argc() == 3 && request.is(2, "debug");
+    SeriesLinks links = new SeriesLinks(context, request, 1);
+    ByteKey source = links.source(series) == null ? null : series.source();
+    List<CompactionRule> rules = links.rules(series);
+    SeriesOptions options = series.options();
+    SampleView all = series.all();
+    SampleView.Cursor first = all.cursor();
+    out.map(isDebug ? 16 : 14);
+    field("totalSamples", all.count(), out);
+    field("memoryUsage", series.bytes(), out);
+    field("firstTimestamp", first.next() ? first.time() : 0, out);
+    field("lastTimestamp", series.lastTime(), out);
+    field("retentionTime", options.retentionMillis(), out);
+    field("chunkCount", Math.max(1, all.chunks().size()), out);
+    field("chunkSize", options.chunkBytes(), out);
+    out.simple("chunkType");
+    out.simple(options.isCompressed() ? "compressed" : "uncompressed");
+    out.simple("duplicatePolicy");
+    out.simple(options.policy().name().toLowerCase(Locale.ROOT));
+    out.simple("labels");
+    SeriesReplies.labels(series.labels().words(), out);
+    out.simple("sourceKey");
+    if (source == null) {
+      out.nil();
+    } else {
+      out.bulk(source.bytes());
+    }
+    out.simple("rules");
+    SeriesReplies.mapOrList(rules.size(), out);
+    for (CompactionRule rule : rules) {
+      SeriesReplies.entry(rule.destination().toString(), 3, out);
+      out.integer(rule.buckets().durationMillis());
+      out.simple(rule.aggregator().name().toUpperCase(Locale.ROOT));
+      out.integer(rule.buckets().alignment());
+    }
+    field("ignoreMaxTimeDiff", options.ignoredMillis(), out);
+    out.simple("ignoreMaxValDiff");
+    out.real(options.ignoredDifference());
+    if (isDebug) {
+      out.simple("keySelfName");
+      out.bulk(request.copy(1));
+      out.simple("Chunks");
+      chunks(all.chunks(), out);
+    }
+  }
+
+  /** Redis has a chunk even for an empty series. */
+  private static void chunks(List<SampleChunk> chunks, RespWriter out) {
+    out.array(Math.max(1, chunks.size()));
+    if (chunks.isEmpty()) {
+      chunk(0, 0, 0, 0, out);
+    }
+    for (SampleChunk chunk : chunks) {
+      chunk(chunk.firstTime(), chunk.lastTime(), chunk.count(), chunk.bytes(), out);
+    }
+  }
+
+  private static void chunk(long firstTime, long lastTime, int count, long bytes, RespWriter out) {
+    out.map(5);
+    field("startTimestamp", firstTime, out);
+    field("endTimestamp", lastTime, out);
+    field("samples", count, out);
+    field("size", bytes, out);
+    out.simple("bytesPerSample");
+    out.real(count == 0 ? 0 : (double) bytes / count);
+  }
+
+  private static void field(String name, long value, RespWriter out) {
+    out.simple(name);
+    out.integer(value);
+  }
+
+  private void range(Request request, RespWriter out, boolean isReverse) {
+    TimeSeries series = SeriesLinks.existing(request, request.readKey(1));
+    RangeArguments arguments = RangeArguments.withRange(request, 2, request.argc(), isReverse);
+    RangeQuery query = arguments.query;
+    Sample latest =
+        arguments.wantsLatest ? new SeriesLinks(context, request, 1).latest(series) : null;
+    SampleView view = query.view(series, latest);
+    SeriesTask.run(
+        request,
+        out,
+        query.isWithin(view, AT_ONCE_MAX),
+        budget -> {
+          SampleList samples = query.run(view, budget);
+          budget.reserve((long) SeriesReplies.SAMPLE_BYTES * samples.size());
+          return reply -> SeriesReplies.samples(samples, reply);
+        });
+  }
+}

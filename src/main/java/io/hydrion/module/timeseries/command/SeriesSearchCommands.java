@@ -1,0 +1,299 @@
+package io.hydrion.module.timeseries.command;
+
+import static io.hydrion.module.timeseries.command.TimeSeriesModule.row;
+import static io.hydrion.protocol.spec.CommandFlags.READONLY;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.FanOut;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.module.timeseries.Aggregator;
+import io.hydrion.module.timeseries.LabelFilter;
+import io.hydrion.module.timeseries.Labels;
+import io.hydrion.module.timeseries.RangeQuery;
+import io.hydrion.module.timeseries.Sample;
+import io.hydrion.module.timeseries.SampleList;
+import io.hydrion.module.timeseries.SeriesBudget;
+import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.module.timeseries.command.SeriesSearch.Match;
+import io.hydrion.protocol.RespWriter;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The commands that find time series by their labels, on all shards of a cluster. */
+final class SeriesSearchCommands {
+  private static final String RANGES =
+      RangeArguments.RANGE + RangeArguments.SELECTION + " [<GROUPBY label REDUCE reducer>]";
+
+  /** What a word of a label takes in a reply, besides its bytes. */
+  private static final int WORD_BYTES = 16;
+
+  private final LabelIndex index;
+
+  SeriesSearchCommands(LabelIndex index) {
+    this.index = index;
+  }
+
+  List<CommandDefinition> table() {
+    return List.of(
+        row("TS.MGET", -3, READONLY, "[LATEST]" + RangeArguments.SELECTION)
+            .complexity("O(N), N = series that have the rarest wanted label")
+            .summary("Returns the last samples of the time series that have some labels.")
+            .run(this::getMany),
+        row("TS.MRANGE", -4, READONLY, RANGES)
+            .complexity("O(N), N = samples in the range, of all matching series")
+            .summary("Works like TS.RANGE on the time series that have some labels.")
+            .run((request, out) -> ranges(request, out, false)),
+        row("TS.MREVRANGE", -4, READONLY, RANGES)
+            .complexity("O(N), N = samples in the range, of all matching series")
+            .summary("Works like TS.MRANGE, from the latest sample back.")
+            .run((request, out) -> ranges(request, out, true)),
+        row("TS.QUERYINDEX", -2, READONLY, "condition [condition ...]")
+            .complexity("O(N), N = series that have the rarest wanted label")
+            .summary("Returns the keys of the time series that have some labels.")
+            .run(this::queryIndex));
+  }
+
+  /** Turns the matches of all shards into what writes the reply. */
+  private interface Answer {
+    Consumer<RespWriter> of(Collection<Match> matches, SeriesBudget budget);
+  }
+
+  /** One command: a client's own, or a part of it that a coordinator asks for. */
+  private final class Call {
+    final int argc;
+    private final Request request;
+    private final FanOut.@Nullable Part part;
+
+    Call(Request request) {
+      this.request = request;
+      part =
+          index.context.cluster() instanceof Cluster cluster ? FanOut.part(request, cluster) : null;
+      argc = part == null ? request.argc() : part.argc();
+      SeriesArguments.requireArity(request, request.command().accepts(argc));
+    }
+
+    void run(LabelFilter filter, SeriesSearch.Reading reading, Answer answer, RespWriter out) {
+      SeriesSearch search =
+          new SeriesSearch(
+              index,
+              request,
+              filter,
+              reading,
+              part,
+              () -> IntStream.range(0, argc).mapToObj(request::copy).toList());
+      SeriesTask.run(
+          request,
+          out,
+          false,
+          task -> {
+            Collection<Match> matches = search.run(task, task.memory);
+            return part == null
+                ? answer.of(matches, task)
+                : reply -> SeriesSearch.write(matches, reply);
+          });
+    }
+  }
+
+  private void getMany(Request request, RespWriter out) {
+    Call call = new Call(request);
+    RangeArguments arguments = RangeArguments.withoutRange(request, call.argc);
+    SeriesArguments.requireArity(request, arguments.filter != null);
+    SeriesArguments.require(arguments.grouping == null, "failed parsing labels");
+    call.run(
+        requireNonNull(arguments.filter),
+        reading(arguments, SeriesSearchCommands::captureLast),
+        (matches, budget) -> {
+          reserveReply(matches, arguments, budget);
+          return reply -> writeLast(matches, arguments, reply);
+        },
+        out);
+  }
+
+  private static Function<SeriesBudget, SampleList> captureLast(
+      TimeSeries series, @Nullable Sample latest) {
+    Sample last = latest == null ? series.last() : latest;
+    return budget -> {
+      SampleList list = new SampleList(budget);
+      if (last != null) {
+        list.add(last.time(), last.value());
+      }
+      return list;
+    };
+  }
+
+  private static void writeLast(
+      Collection<Match> matches, RangeArguments arguments, RespWriter out) {
+    SeriesReplies.mapOrList(matches.size(), out);
+    for (Match match : matches) {
+      SeriesReplies.entry(match.key(), 2, out);
+      writeLabels(match.labels(), arguments, out);
+      if (match.samples().size() == 0) {
+        out.array(0);
+      } else {
+        SeriesReplies.sample(match.samples().time(0), match.samples().value(0), out);
+      }
+    }
+  }
+
+  private static SeriesSearch.Reading reading(RangeArguments arguments, SeriesSearch.Reading how) {
+    return new SeriesSearch.Reading() {
+      @Override
+      public Function<SeriesBudget, SampleList> capture(
+          TimeSeries series, @Nullable Sample latest) {
+        return how.capture(series, latest);
+      }
+
+      @Override
+      public boolean wantsLatest() {
+        return arguments.wantsLatest;
+      }
+    };
+  }
+
+  private void ranges(Request request, RespWriter out, boolean isReverse) {
+    Call call = new Call(request);
+    RangeArguments arguments = RangeArguments.withRange(request, 1, call.argc, isReverse);
+    SeriesArguments.require(arguments.filter != null, "missing FILTER argument");
+    call.run(
+        requireNonNull(arguments.filter),
+        reading(
+            arguments, (series, latest) -> SeriesSearch.capture(arguments.query, series, latest)),
+        (matches, budget) -> {
+          if (arguments.grouping instanceof RangeArguments.Grouping grouping) {
+            List<Group> groups = group(matches, arguments.query, grouping, budget);
+            reserveReply(groups.stream().map(Group::reduced).toList(), arguments, budget);
+            return reply -> writeGroups(groups, arguments, grouping.reducer(), reply);
+          }
+          reserveReply(matches, arguments, budget);
+          return reply -> writeRanges(matches, arguments, reply);
+        },
+        out);
+  }
+
+  private static void writeRanges(
+      Collection<Match> matches, RangeArguments arguments, RespWriter out) {
+    List<String> aggregators =
+        Stream.ofNullable(arguments.query.aggregator()).map(Aggregator::name).toList();
+    SeriesReplies.mapOrList(matches.size(), out);
+    for (Match match : matches) {
+      SeriesReplies.entry(match.key(), out.isResp3() ? 3 : 2, out);
+      writeLabels(match.labels(), arguments, out);
+      if (out.isResp3()) {
+        writeNames("aggregators", aggregators, out);
+      }
+      SeriesReplies.samples(match.samples(), out);
+    }
+  }
+
+  /** The series that GROUPBY makes of those with one value of its label. */
+  private record Group(Match reduced, List<String> sources) {}
+
+  private static List<Group> group(
+      Collection<Match> matches,
+      RangeQuery query,
+      RangeArguments.Grouping grouping,
+      SeriesBudget budget) {
+    SortedMap<String, List<Match>> byValue = new TreeMap<>();
+    for (Match match : matches) {
+      if (match.labels().toMap().get(grouping.label()) instanceof String value) {
+        byValue.computeIfAbsent(value, any -> new ArrayList<>()).add(match);
+      }
+    }
+    List<Group> groups = new ArrayList<>();
+    byValue.forEach(
+        (value, members) -> {
+          List<SampleList> results = members.stream().map(Match::samples).toList();
+          Match reduced =
+              new Match(
+                  grouping.label() + "=" + value,
+                  Labels.of(List.of(grouping.label(), value)),
+                  query.reduce(results, grouping.reducer(), budget));
+          groups.add(new Group(reduced, members.stream().map(Match::key).toList()));
+        });
+    return groups;
+  }
+
+  private static void writeGroups(
+      List<Group> groups, RangeArguments arguments, Aggregator reducer, RespWriter out) {
+    SeriesReplies.mapOrList(groups.size(), out);
+    for (Group group : groups) {
+      SeriesReplies.entry(group.reduced.key(), out.isResp3() ? 4 : 2, out);
+      if (out.isResp3()) {
+        writeLabels(group.reduced.labels(), arguments, out);
+        writeNames("reducers", List.of(reducer.name()), out);
+        writeNames("sources", group.sources, out);
+      } else {
+        List<String> words = new ArrayList<>(group.reduced.labels().words());
+        words.addAll(List.of("__reducer__", reducer.name()));
+        words.addAll(List.of("__source__", String.join(",", group.sources)));
+        writeLabels(Labels.of(words), arguments, out);
+      }
+      SeriesReplies.samples(group.reduced.samples(), out);
+    }
+  }
+
+  private static void writeNames(String field, List<String> names, RespWriter out) {
+    out.map(1);
+    out.bulk(field);
+    out.array(names.size());
+    names.forEach(out::bulk);
+  }
+
+  private static void writeLabels(Labels labels, RangeArguments arguments, RespWriter out) {
+    List<@Nullable String> words = new ArrayList<>();
+    if (arguments.wantsAllLabels) {
+      words.addAll(labels.words());
+    } else if (!arguments.selectedLabels.isEmpty()) {
+      Map<String, String> values = labels.toMap();
+      for (String name : arguments.selectedLabels) {
+        words.add(name);
+        words.add(values.get(name));
+      }
+    }
+    SeriesReplies.labels(words, out);
+  }
+
+  private static void reserveReply(
+      Collection<Match> matches, RangeArguments arguments, SeriesBudget budget) {
+    long selected =
+        arguments.selectedLabels.stream().mapToLong(name -> 2L * WORD_BYTES + name.length()).sum();
+    for (Match match : matches) {
+      budget.reserve(selected + (long) SeriesReplies.SAMPLE_BYTES * match.samples().size());
+    }
+  }
+
+  private void queryIndex(Request request, RespWriter out) {
+    Call call = new Call(request);
+    call.run(
+        RangeArguments.filter(request, 1, call.argc),
+        new SeriesSearch.Reading() {
+          @Override
+          public Function<SeriesBudget, SampleList> capture(
+              TimeSeries series, @Nullable Sample latest) {
+            return SampleList::new;
+          }
+
+          @Override
+          public boolean skipsDenied() {
+            return true;
+          }
+        },
+        (matches, budget) ->
+            reply -> {
+              reply.set(matches.size());
+              matches.forEach(match -> reply.bulk(match.key()));
+            },
+        out);
+  }
+}

@@ -1,0 +1,335 @@
+package io.hydrion.module.timeseries.command;
+
+import static io.hydrion.module.timeseries.command.SeriesArguments.LABELS;
+import static io.hydrion.module.timeseries.command.SeriesArguments.OPTIONS;
+import static io.hydrion.module.timeseries.command.SeriesArguments.error;
+import static io.hydrion.module.timeseries.command.SeriesArguments.find;
+import static io.hydrion.module.timeseries.command.SeriesArguments.require;
+import static io.hydrion.module.timeseries.command.SeriesArguments.requireArity;
+import static io.hydrion.module.timeseries.command.TimeSeriesModule.row;
+import static io.hydrion.protocol.spec.CommandFlags.BRIEF;
+import static io.hydrion.protocol.spec.CommandFlags.DENYOOM;
+import static io.hydrion.protocol.spec.CommandFlags.FAST;
+import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
+import static io.hydrion.protocol.spec.CommandFlags.WRITE;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.NoMemoryException;
+import io.hydrion.module.ModuleContext;
+import io.hydrion.module.timeseries.Aggregator;
+import io.hydrion.module.timeseries.CompactionRule;
+import io.hydrion.module.timeseries.DuplicatePolicy;
+import io.hydrion.module.timeseries.Labels;
+import io.hydrion.module.timeseries.TimeBuckets;
+import io.hydrion.module.timeseries.TimeSeries;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.tier.TierException;
+import io.hydrion.util.ByteKey;
+import java.util.List;
+
+/** The commands that change time series. */
+final class SeriesWriteCommands {
+  private static final int ADDS = WRITE | DENYOOM | FOLLOWS_LINKS;
+  private static final String NOT_A_SERIES = "the key is not a TSDB key";
+
+  /**
+   * How many chunks the late samples of one TS.MADD may make rules read: about a second's worth.
+   */
+  private static final long CHUNKS_FREE = 1 << 17;
+
+  private static final long CHUNKS_A_SAMPLE = 16;
+
+  private final ModuleContext context;
+
+  SeriesWriteCommands(ModuleContext context) {
+    this.context = context;
+  }
+
+  List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "TS.ADD",
+                -4,
+                ADDS | BRIEF,
+                "key timestamp value:double" + OPTIONS + " [ON_DUPLICATE policy]" + LABELS)
+            .keys(1, 1, 1, "RW ACCESS UPDATE")
+            .complexity("O(N), N = rules")
+            .summary("Adds a sample to a time series, which it creates if necessary.")
+            .run(this::add),
+        row(
+                "TS.ALTER",
+                -2,
+                WRITE | DENYOOM,
+                "key" + OPTIONS.replace(" [ENCODING <COMPRESSED | UNCOMPRESSED>]", "") + LABELS)
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = labels")
+            .summary("Changes the options or the labels of a time series.")
+            .run(SeriesWriteCommands::alter),
+        row("TS.CREATE", -2, WRITE | DENYOOM | FAST, "key" + OPTIONS + LABELS)
+            .keys(1, 1, 1, "RW INSERT")
+            .complexity("O(N), N = labels")
+            .summary("Creates a time series.")
+            .run(SeriesWriteCommands::create),
+        row(
+                "TS.CREATERULE",
+                -6,
+                ADDS,
+                "source destination <AGGREGATION aggregator milliseconds> [alignment:integer]")
+            .keys(1, 2, 1, "RW ACCESS UPDATE")
+            .complexity("O(N), N = rules")
+            .summary("Makes a time series aggregate its new samples into another one.")
+            .run(this::createRule),
+        counting("TS.DECRBY")
+            .summary("Adds a sample that is less than the last one by a number.")
+            .run((request, out) -> increment(request, out, -1)),
+        row("TS.DEL", 4, WRITE | FOLLOWS_LINKS, "key from to")
+            .keys(1, 1, 1, "RW ACCESS DELETE")
+            .complexity("O(N), N = chunks in the range")
+            .summary("Deletes the samples of a time series in a range of time.")
+            .run(this::delete),
+        row("TS.DELETERULE", 3, WRITE | FAST, "source destination")
+            .keys(1, 2, 1, "RW UPDATE")
+            .complexity("O(N), N = rules")
+            .summary("Ends the aggregation of one time series into another.")
+            .run(SeriesWriteCommands::deleteRule),
+        counting("TS.INCRBY")
+            .summary("Adds a sample that is greater than the last one by a number.")
+            .run((request, out) -> increment(request, out, 1)),
+        row("TS.MADD", -4, ADDS, "key timestamp value:double [key timestamp value:double ...]")
+            .keys(1, -1, 3, "RW ACCESS UPDATE")
+            .complexity("O(N*M), N = samples, M = rules")
+            .summary("Adds samples to existing time series.")
+            .event("ts.add")
+            .run(this::addMany));
+  }
+
+  private static CommandDefinition.Builder counting(String name) {
+    return row(name, -3, ADDS | BRIEF, "key value:double [TIMESTAMP timestamp]" + OPTIONS + LABELS)
+        .keys(1, 1, 1, "RW ACCESS UPDATE")
+        .complexity("O(N), N = rules");
+  }
+
+  private void add(Request request, RespWriter out) {
+    double value = SeriesArguments.value(request, 3, "invalid value");
+    long time = SeriesArguments.time(request, 2);
+    Entry entry = request.writeKey(1);
+    if (!entry.exists()) {
+      TimeSeries series = createWith(request, entry, 4, time, value);
+      SeriesArguments.logCreation(request, series, Long.toString(time), request.text(3));
+      out.integer(time);
+      return;
+    }
+    TimeSeries series = series(request, entry);
+    int override = find(request, 4, "on_duplicate");
+    DuplicatePolicy policy =
+        override < 0 ? series.options().policy() : SeriesArguments.policy(request, override + 1);
+    if (!add(new SeriesLinks(context, request, 1), entry, series, time, value, policy)) {
+      time = series.lastTime();
+    } else if (request.is(2, "*")) {
+      Effects effect = request.effect(request.argc()).name(request).argument(request, 1);
+      effect.number(time).arguments(request, 3, request.argc());
+    }
+    out.integer(time);
+  }
+
+  private static TimeSeries series(Request request, Entry entry) {
+    if (SeriesLinks.at(request, entry) instanceof TimeSeries series) {
+      return series;
+    }
+    throw error(NOT_A_SERIES);
+  }
+
+  /** Adds a sample to the series at a key; false if it is ignored. */
+  private static boolean add(
+      SeriesLinks links,
+      Entry entry,
+      TimeSeries series,
+      long time,
+      double value,
+      DuplicatePolicy policy) {
+    return switch (series.add(time, value, policy, links)) {
+      case ADDED -> {
+        links.signal(entry, "ts.add:dest");
+        yield true;
+      }
+      case IGNORED -> false;
+      case TOO_OLD -> throw error("Timestamp is older than retention");
+      case BLOCKED ->
+          throw error(
+              "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK"
+                  + " mode");
+    };
+  }
+
+  /** Creates a series with its first sample, and with the options from an argument on. */
+  private TimeSeries createWith(
+      Request request, Entry entry, int options, long time, double value) {
+    TimeSeries series = SeriesArguments.newSeries(request, options);
+    series.add(time, value, DuplicatePolicy.LAST, new SeriesLinks(context, request, 1));
+    request.db().setObject(entry, series, Partition.NEVER);
+    request.db().invalidate(entry); // the LabelIndex skips the events of samples
+    return series;
+  }
+
+  private static void alter(Request request, RespWriter out) {
+    Entry entry = request.writeKey(1);
+    TimeSeries series = SeriesLinks.existing(request, entry);
+    Labels labels = SeriesArguments.labels(request, 2, series.labels());
+    series.alter(SeriesArguments.options(request, 2, series.options()), labels);
+    request.db().changedObject(entry);
+    out.ok();
+  }
+
+  private static void create(Request request, RespWriter out) {
+    TimeSeries series = SeriesArguments.newSeries(request, 2);
+    Entry entry = request.writeKey(1);
+    require(!entry.exists(), "key already exists");
+    request.db().setObject(entry, series, Partition.NEVER);
+    SeriesArguments.logCreation(request, series);
+    out.ok();
+  }
+
+  private void createRule(Request request, RespWriter out) {
+    requireArity(request, request.argc() <= 7 && request.is(3, "aggregation"));
+    Aggregator aggregator = SeriesArguments.aggregator(request, 4);
+    long alignment =
+        request.argc() == 7
+            ? SeriesArguments.integer(request, 6, "Couldn't parse alignTimestamp")
+            : 0;
+    require(alignment >= 0, "alignTimestamp should be greater or equal to 0");
+    ByteKey sourceKey = new ByteKey(request.copy(1));
+    ByteKey destinationKey = new ByteKey(request.copy(2));
+    require(
+        !sourceKey.equals(destinationKey),
+        "the source key and destination key should be different");
+    TimeSeries source = SeriesLinks.existing(request, request.writeKey(1));
+    SeriesLinks ofSource = new SeriesLinks(context, request, 1);
+    require(ofSource.source(source) == null, "the source key already has a source rule");
+    require(
+        ofSource.rules(source).size() < TimeSeries.RULES_MAX,
+        "a series has at most " + TimeSeries.RULES_MAX + " rules");
+    TimeSeries destination = SeriesLinks.existing(request, request.writeKey(2));
+    SeriesLinks ofDestination = new SeriesLinks(context, request, 2);
+    require(
+        ofDestination.rules(destination).isEmpty(), "the destination key already has a dst rule");
+    require(
+        ofDestination.source(destination) == null, "the destination key already has a src rule");
+    ofSource.broken(source).forEach(name -> source.relink(name, null));
+    destination.links().forEach(name -> destination.relink(name, null));
+    source.addRule(
+        new CompactionRule(
+            destinationKey, aggregator, new TimeBuckets(request.longAt(5), alignment)));
+    destination.setSource(sourceKey);
+    SeriesLinks.changed(request, request.key(1), "ts.createrule:src");
+    SeriesLinks.changed(request, request.key(2), "ts.createrule:dest");
+    out.ok();
+  }
+
+  private void delete(Request request, RespWriter out) {
+    long from = SeriesArguments.bound(request, 2, false);
+    long to = SeriesArguments.bound(request, 3, true);
+    Entry entry = request.writeKey(1);
+    SeriesLinks links = new SeriesLinks(context, request, 1);
+    long deleted = SeriesLinks.existing(request, entry).delete(from, to, links);
+    require(
+        deleted >= 0,
+        "When a series has compactions, deleting samples or compaction buckets beyond the series"
+            + " retention period is not possible");
+    if (deleted > 0) {
+      links.signal(entry, "ts.del:dest");
+    }
+    out.integer(deleted);
+  }
+
+  private static void deleteRule(Request request, RespWriter out) {
+    TimeSeries source = SeriesLinks.existing(request, request.writeKey(1));
+    TimeSeries destination = SeriesLinks.existing(request, request.writeKey(2));
+    ByteKey sourceKey = new ByteKey(request.copy(1));
+    ByteKey destinationKey = new ByteKey(request.copy(2));
+    require(
+        source.rule(destinationKey) != null && sourceKey.equals(destination.source()),
+        "compaction rule does not exist");
+    source.relink(destinationKey, null);
+    destination.relink(sourceKey, null);
+    SeriesLinks.changed(request, request.key(1), "ts.deleterule:src");
+    SeriesLinks.changed(request, request.key(2), "ts.deleterule:dest");
+    out.ok();
+  }
+
+  private void increment(Request request, RespWriter out, int sign) {
+    double amount = sign * SeriesArguments.value(request, 2, "invalid increase/decrease value");
+    int at = find(request, 3, "timestamp");
+    require(at + 1 < request.argc(), "invalid timestamp");
+    long time = at < 0 ? SeriesArguments.now(request) : SeriesArguments.time(request, at + 1);
+    Entry entry = request.writeKey(1);
+    TimeSeries series = request.db().object(entry, TimeSeries.class);
+    if (series == null) {
+      series = createWith(request, entry, 3, time, 0 + amount);
+      SeriesArguments.logCreation(
+          request, series, request.text(2), "TIMESTAMP", Long.toString(time));
+    } else if (time < series.lastTime()) {
+      throw new CommandError(
+          "TSDB: timestamp must be equal to or higher than the maximum existing timestamp");
+    } else if (add(
+        new SeriesLinks(context, request, 1),
+        entry,
+        series,
+        time,
+        series.lastValue() + amount,
+        DuplicatePolicy.LAST)) {
+      request.effect(5).name(request).arguments(request, 1, 3).word("TIMESTAMP").number(time);
+    }
+    out.integer(series.lastTime());
+  }
+
+  /** Only the samples that it has added are logged, each with its time. */
+  private void addMany(Request request, RespWriter out) {
+    requireArity(request, request.argc() % 3 == 1);
+    int count = request.argc() / 3;
+    request.memory().reserve((long) Long.BYTES * count);
+    long[] times = new long[count];
+    int added = 0;
+    out.array(count);
+    long chunksLeft = request.isCopying() ? Long.MAX_VALUE : CHUNKS_FREE + CHUNKS_A_SAMPLE * count;
+    for (int i = 0; i < count; i++) {
+      SeriesLinks links = new SeriesLinks(context, request, 1 + 3 * i);
+      times[i] = addOne(request, 1 + 3 * i, links, chunksLeft > 0, out);
+      chunksLeft -= links.chunksRead;
+      added += times[i] < 0 ? 0 : 1;
+    }
+    if (added > 0) {
+      Effects effect = request.effect(1 + 3 * added).name(request);
+      for (int i = 0; i < count; i++) {
+        if (times[i] >= 0) {
+          effect.argument(request, 1 + 3 * i).number(times[i]).argument(request, 3 + 3 * i);
+        }
+      }
+    }
+  }
+
+  /** Replies an element of TS.MADD, and returns the time of the added sample; -1: none. */
+  private long addOne(
+      Request request, int key, SeriesLinks links, boolean mayWork, RespWriter out) {
+    try {
+      require(mayWork, "too much work for one command; send the remaining samples again");
+      double value = SeriesArguments.value(request, key + 2, "invalid value");
+      long time = SeriesArguments.time(request, key + 1);
+      Entry entry = request.writeKey(key);
+      TimeSeries series = series(request, entry);
+      boolean isAdded = add(links, entry, series, time, value, series.options().policy());
+      out.integer(isAdded ? time : series.lastTime());
+      return isAdded ? time : -1;
+    } catch (CommandError | TierException e) {
+      out.error(String.valueOf(e.getMessage()));
+    } catch (NoMemoryException e) {
+      out.error(Errors.of(e));
+    }
+    return -1;
+  }
+}

@@ -1,0 +1,57 @@
+package io.hydrion.module.timeseries.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.HydrionClient;
+import io.hydrion.TestServers;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.StoreServers;
+import java.util.List;
+
+/** What the tests of time series stand on. */
+abstract class SeriesServers extends StoreServers {
+  /**
+   * Runs commands, separated by semicolons or lines. Each may be followed by {@code =>} and its
+   * reply as text, or the start of that and an ellipsis; else it must not fail.
+   */
+  static void script(HydrionClient client, String script) {
+    for (String step : script.strip().split("; |\n", -1)) {
+      String[] parts = step.split(" => ", -1);
+      String reply = String.valueOf(run(client, parts[0]));
+      if (parts.length == 1) {
+        assertThat(reply).as(step).doesNotStartWith("-");
+      } else if (parts[1].endsWith("…")) {
+        assertThat(reply).as(step).startsWith(parts[1].replace("…", ""));
+      } else {
+        assertThat(reply).as(step).isEqualTo(parts[1]);
+      }
+    }
+  }
+
+  static Object digest(HydrionClient client) {
+    return run(client, "DEBUG DIGEST");
+  }
+
+  /** A field of TS.INFO, as text. */
+  static String field(HydrionClient client, String key, String name) {
+    List<?> info = (List<?>) run(client, "TS.INFO " + key);
+    return String.valueOf(info.get(info.indexOf(name) + 1));
+  }
+
+  /** Adds so many samples of the value 1, at the times from 1 on. */
+  static void fill(HydrionClient client, String key, int count) {
+    String lua = "for i = 1, %d do redis.call('TS.ADD', KEYS[1], i, 1) end".formatted(count);
+    assertThat(CommandTest.run(client, "EVAL", lua, "1", key)).isNull();
+  }
+
+  static void awaitInfo(HydrionClient client, String... fields) {
+    await().untilAsserted(() -> assertThat((String) run(client, "INFO")).contains(fields));
+  }
+
+  static long indexBytes(Hydrion server) {
+    return TestServers.engine(server).context().budget().bytes(MemoryBudget.Part.INDEXES);
+  }
+}
