@@ -162,7 +162,7 @@ final class ConfigLoader {
       return;
     }
     if (NewerDirectives.isOfMissingModule(name) && line.words().size() >= 2) {
-      warnings.add(describe(name, line.origin()) + " is for a module that Hydrion does not have");
+      warnings.add(describe(name, line.origin()) + " is for a feature that Hydrion does not have");
       return;
     }
     if (name.indexOf('.') >= 0) {

@@ -1,6 +1,7 @@
 package io.hydrion.execution.change;
 
 import io.hydrion.store.Partition;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,11 @@ public interface KeyListener {
    * changes of a shard come in their order; one command may report a key more than once.
    */
   void keyChanged(KeyChange change, ChangeOrigin origin);
+
+  /** Events that it need not be told of. They are not recorded while all listeners agree. */
+  default Set<String> ignoredEvents() {
+    return Set.of();
+  }
 
   /**
    * The keys that a database has in one shard are being replaced. A null partition is empty; both

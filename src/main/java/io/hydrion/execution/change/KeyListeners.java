@@ -2,6 +2,7 @@ package io.hydrion.execution.change;
 
 import io.hydrion.store.Partition;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.apache.logging.log4j.LogManager;
@@ -14,16 +15,31 @@ public final class KeyListeners implements KeyListener {
 
   private final List<KeyListener> listeners = new CopyOnWriteArrayList<>();
   private volatile boolean isActive;
+  private volatile Set<String> ignored = Set.of();
 
   /** Adds a listener. It misses no later change in a shard whose lock the caller holds. */
   public synchronized void add(KeyListener listener) {
     listeners.add(listener);
-    isActive = true;
+    update();
   }
 
   public synchronized void remove(KeyListener listener) {
     listeners.remove(listener);
+    update();
+  }
+
+  private void update() {
+    Set<String> common = listeners.isEmpty() ? Set.of() : listeners.getFirst().ignoredEvents();
+    for (KeyListener listener : listeners) {
+      common = common.equals(listener.ignoredEvents()) ? common : Set.of();
+    }
+    ignored = common;
     isActive = !listeners.isEmpty();
+  }
+
+  /** Whether any listener may want to know of an event. */
+  boolean wants(String event) {
+    return isActive && !ignored.contains(event);
   }
 
   /** Whether there is any listener. */

@@ -33,7 +33,7 @@ public final class PendingChanges {
   /** Records a change of an entry's key, if anybody listens. */
   public void add(
       int database, Entry entry, KeyChange.Reason reason, String event, ChangeOrigin by) {
-    if (listeners.isActive()) {
+    if (listeners.wants(event)) {
       if (origin != by || (bytes > BYTES_MAX && !reason.isRequested())) {
         deliver();
       }

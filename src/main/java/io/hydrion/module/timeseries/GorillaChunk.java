@@ -126,7 +126,9 @@ final class GorillaChunk {
   }
 
   private void readSample(SampleBits.Reader in) throws IOException {
-    int width = WIDTHS[in.readRun(true, ONES_MAX)];
+    int ones = Math.min(Long.numberOfTrailingZeros(~in.peek()), ONES_MAX);
+    in.skip(Math.min(ones + 1, ONES_MAX));
+    int width = WIDTHS[ones];
     interval += signed(in.read(width), width);
     time += interval;
     if (in.read(1) != 0) {

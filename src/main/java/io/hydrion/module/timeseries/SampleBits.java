@@ -70,18 +70,12 @@ final class SampleBits {
       return value;
     }
 
-    /**
-     * Counts equal bits, and skips the one that ends them.
-     *
-     * @param most up to 64; so many need no end
-     */
-    int readRun(boolean ofOnes, int most) {
-      int run = Math.min(Long.numberOfTrailingZeros(ofOnes ? ~peek() : peek()), most);
-      position += run == most ? run : run + 1;
-      return run;
+    void skip(int bits) {
+      position += bits;
     }
 
-    private long peek() {
+    /** The next 64 bits, which stay unread. */
+    long peek() {
       int at = (int) (position >>> 6);
       int used = (int) position & 63;
       long low = at < words.length ? words[at] >>> used : 0;

@@ -217,9 +217,17 @@ final class SampleCodec {
   }
 
   private static long readCode(SampleBits.Reader in, int order) {
-    int excess = in.readRun(false, Long.SIZE);
-    int known = order + excess - 1;
-    return excess == 0 ? in.read(order) : (1L << known) | in.read(known);
+    long next = in.peek();
+    int excess = Long.numberOfTrailingZeros(next);
+    int hasTopBit = Math.min(excess, 1);
+    int unknown = order + excess - hasTopBit;
+    long top = (long) hasTopBit << unknown;
+    if (excess + 1 + unknown < Long.SIZE) {
+      in.skip(excess + 1 + unknown);
+      return top | ((next >>> (excess + 1)) & ((1L << unknown) - 1));
+    }
+    in.skip(Math.min(excess + 1, Long.SIZE));
+    return top | in.read(unknown);
   }
 
   // ---- what both sides do alike

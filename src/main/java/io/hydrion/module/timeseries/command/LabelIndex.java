@@ -79,6 +79,11 @@ public final class LabelIndex implements KeyListener {
   }
 
   @Override
+  public Set<String> ignoredEvents() {
+    return OF_SAMPLES;
+  }
+
+  @Override
   public void keyChanged(KeyChange change, ChangeOrigin origin) {
     if (OF_SAMPLES.contains(change.event())
         || !(change.shard().partition(change.database()) instanceof Partition partition)
