@@ -37,20 +37,22 @@ final class CommandPages {
           Map.entry("tdigest", "t-digest"),
           Map.entry("timeseries", "Time series"),
           Map.entry("topk", "Top-k"),
-          Map.entry("transactions", "Transaction"));
+          Map.entry("transactions", "Transaction"),
+          Map.entry("vectorset", "Vector set"));
 
   private static final Map<String, String> GUIDES =
-      Map.of(
-          "bloom", "guides/sketches",
-          "cuckoo", "guides/sketches",
-          "cms", "guides/sketches",
-          "tdigest", "guides/sketches",
-          "topk", "guides/sketches",
-          "cluster", "operate/cluster",
-          "event", "guides/events",
-          "json", "guides/json",
-          "timeseries", "guides/time-series",
-          "table", "guides/tables");
+      Map.ofEntries(
+          Map.entry("bloom", "guides/sketches"),
+          Map.entry("cuckoo", "guides/sketches"),
+          Map.entry("cms", "guides/sketches"),
+          Map.entry("tdigest", "guides/sketches"),
+          Map.entry("topk", "guides/sketches"),
+          Map.entry("vectorset", "guides/vector-sets"),
+          Map.entry("cluster", "operate/cluster"),
+          Map.entry("event", "guides/events"),
+          Map.entry("json", "guides/json"),
+          Map.entry("timeseries", "guides/time-series"),
+          Map.entry("table", "guides/tables"));
 
   private final Map<String, List<CommandSpec>> groups = new TreeMap<>();
   private final Map<String, Example> examples = Examples.read();

@@ -115,7 +115,9 @@ public final class SeriesSearch {
     rules =
         request.session().account() instanceof User user && user.isLimited() ? user.rules() : null;
     fanOut =
-        part == null && index.context.cluster() instanceof Cluster cluster
+        part == null
+                && index.context.cluster() instanceof Cluster cluster
+                && !FanOut.isNeedless(request, cluster)
             ? new FanOut(cluster, request)
             : null;
     this.command = fanOut == null ? List.of() : command.get();
@@ -166,7 +168,7 @@ public final class SeriesSearch {
           matches.put(match.key, match); // of a key that is moving, the later is the newer
         };
     if (fanOut != null) {
-      fanOut.run(command, memory, budget::step).replies().forEach(each -> read(each, budget, to));
+      fanOut.run(command, memory, budget::step).forEach(each -> read(each, budget, to));
       return matches.values();
     }
     List<long[]> terms = filter.terms();

@@ -99,7 +99,7 @@ class SeriesCopiesTest extends SeriesServers {
     assertThat(ours).hasSize(3).isEqualTo(theirs);
 
     script(
-        start("redis", "save 3600 1", "rdb-skip-unknown-types yes").client(),
+        start("redis", "save 3600 1").client(),
         """
         TS.MRANGE 1000 + FILTER room=kitchen => [[heat, [], [[1100, 21.25], [1700, 19], [2300, 19]]]]
         TS.MADD heat 2400 20 heat 3000 0; TS.RANGE heat:avg - + => [[0, 20.75], [1000, 20.125], [2000, 19.5]]
@@ -112,7 +112,7 @@ class SeriesCopiesTest extends SeriesServers {
     install("/sketch/modules-8.0.6.rdb");
     Map<String, String> theirs = saved("redis");
     script(
-        start("redis", "save 3600 1", "rdb-skip-unknown-types yes").client(),
+        start("redis", "save 3600 1").client(),
         "TS.MRANGE - + FILTER k=v => [[ts, [], [[1000, 1.5], [2000, 2.5]]]]; SAVE");
     assertThat(saved("redis")).hasSize(1).isEqualTo(theirs);
   }

@@ -1,0 +1,114 @@
+package io.hydrion.module.vectorset;
+
+import static jdk.incubator.vector.VectorOperators.ASHR;
+import static jdk.incubator.vector.VectorOperators.LSHL;
+import static jdk.incubator.vector.VectorOperators.LSHR;
+
+import jdk.incubator.vector.ByteVector;
+import jdk.incubator.vector.FloatVector;
+import jdk.incubator.vector.IntVector;
+import jdk.incubator.vector.ShortVector;
+import jdk.incubator.vector.VectorOperators;
+import jdk.incubator.vector.VectorShuffle;
+import jdk.incubator.vector.VectorSpecies;
+
+/** The kernels with the Vector API, on registers of 256 bits, or else of 128. */
+final class SimdKernels extends DistanceKernels {
+  /*
+   * No method of ours takes or returns a register: where the compiler does not inline one, each
+   * register becomes an object. Floats are added in the order of the plain kernels, so not by
+   * reduceLanes; narrow registers take the eight lanes in two parts.
+   */
+  private static final int LANES_BYTES = 32;
+  private static final VectorSpecies<Byte> BYTES =
+      ByteVector.SPECIES_PREFERRED.length() >= LANES_BYTES
+          ? ByteVector.SPECIES_256
+          : ByteVector.SPECIES_128;
+  private static final VectorSpecies<Float> FLOATS = BYTES.withLanes(float.class);
+  private static final VectorSpecies<Integer> INTS = BYTES.withLanes(int.class);
+  private static final int STEP = BYTES.length();
+  private static final VectorShuffle<Float> SWAP_1 = VectorShuffle.fromOp(FLOATS, i -> i ^ 1);
+  private static final VectorShuffle<Float> SWAP_2 = VectorShuffle.fromOp(FLOATS, i -> i ^ 2);
+
+  /** Makes the sum of two products of bytes, which is at least -32,512, an unsigned short. */
+  private static final short BIAS = 32_512;
+
+  @Override
+  float sumOfBlocks(boolean ofGaps, VectorType type, byte[] a, byte[] b, int end) {
+    float sum = 0;
+    for (int part = 0; part < LANES_BYTES; part += STEP) {
+      sum +=
+          type == VectorType.FLOAT32
+              ? sumOfSingles(ofGaps, a, b, part, 4 * end)
+              : sumOfHalves(ofGaps, type == VectorType.FLOAT16, a, b, part, 2 * end);
+    }
+    return sum;
+  }
+
+  private static float sumOfSingles(boolean ofGaps, byte[] a, byte[] b, int from, int to) {
+    FloatVector sums = FloatVector.zero(FLOATS);
+    for (int at = from; at < to; at += 2 * LANES_BYTES) {
+      FloatVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsFloats();
+      FloatVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsFloats();
+      FloatVector x1 = ByteVector.fromArray(BYTES, a, at + LANES_BYTES).reinterpretAsFloats();
+      FloatVector y1 = ByteVector.fromArray(BYTES, b, at + LANES_BYTES).reinterpretAsFloats();
+      if (ofGaps) {
+        x0 = y0 = x0.sub(y0);
+        x1 = y1 = x1.sub(y1);
+      }
+      sums = sums.add(x0.mul(y0).add(x1.mul(y1)));
+    }
+    sums = sums.add(sums.rearrange(SWAP_1));
+    sums = sums.add(sums.rearrange(SWAP_2));
+    return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
+  }
+
+  /** A lane has two finite FLOAT16 or BFLOAT16. At its top, each of them can become a float. */
+  private static float sumOfHalves(
+      boolean ofGaps, boolean isIeee, byte[] a, byte[] b, int from, int to) {
+    int shift = isIeee ? 3 : 0; // a float's exponent has this many more bits
+    int mask = isIeee ? 0x8fffe000 : 0xffff0000;
+    float bias = isIeee ? 0x1p112f : 1;
+    FloatVector sums = FloatVector.zero(FLOATS);
+    for (int at = from; at < to; at += LANES_BYTES) {
+      IntVector i0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsInts();
+      IntVector j0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsInts();
+      IntVector i1 = i0.lanewise(LSHL, 16);
+      IntVector j1 = j0.lanewise(LSHL, 16);
+      FloatVector x0 = i0.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector y0 = j0.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector x1 = i1.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      FloatVector y1 = j1.lanewise(ASHR, shift).and(mask).reinterpretAsFloats().mul(bias);
+      if (ofGaps) {
+        x0 = y0 = x0.sub(y0);
+        x1 = y1 = x1.sub(y1);
+      }
+      sums = sums.add(x0.mul(y0).add(x1.mul(y1)));
+    }
+    sums = sums.add(sums.rearrange(SWAP_1));
+    sums = sums.add(sums.rearrange(SWAP_2));
+    return STEP == LANES_BYTES ? sums.lane(0) + sums.lane(4) : sums.lane(0);
+  }
+
+  /** The upper byte of a short keeps its sign in a shift. Loads one byte later get the others. */
+  @Override
+  int dotOfBytes(byte[] a, byte[] b, int from, int to) {
+    IntVector both = IntVector.zero(INTS);
+    IntVector upper = both;
+    int at = from;
+    for (; at <= to - STEP; at += STEP) { // it covers the bytes from at + 1 to at + STEP
+      ShortVector x0 = ByteVector.fromArray(BYTES, a, at).reinterpretAsShorts();
+      ShortVector y0 = ByteVector.fromArray(BYTES, b, at).reinterpretAsShorts();
+      ShortVector x1 = ByteVector.fromArray(BYTES, a, at + 1).reinterpretAsShorts();
+      ShortVector y1 = ByteVector.fromArray(BYTES, b, at + 1).reinterpretAsShorts();
+      ShortVector odd = x0.lanewise(ASHR, 8).mul(y0.lanewise(ASHR, 8));
+      ShortVector even = x1.lanewise(ASHR, 8).mul(y1.lanewise(ASHR, 8));
+      IntVector pairs = odd.add(even).add(BIAS).reinterpretAsInts();
+      both = both.add(pairs);
+      upper = upper.add(pairs.lanewise(LSHR, 16));
+    }
+    int sum = both.sub(upper.lanewise(LSHL, 16)).add(upper).reduceLanes(VectorOperators.ADD);
+    sum += a[from] * b[from] - a[at] * b[at]; // a vector goes on after its components
+    return sum - (at - from) / 2 * BIAS + super.dotOfBytes(a, b, at, to);
+  }
+}
