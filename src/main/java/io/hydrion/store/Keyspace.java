@@ -189,6 +189,16 @@ public final class Keyspace {
     }
   }
 
+  /** As above, under the locks of a set of shards. The caller holds all of them, or no lock. */
+  public void underLocks(long set, Runnable task) {
+    locks.lock(set);
+    try {
+      task.run();
+    } finally {
+      locks.unlock(set);
+    }
+  }
+
   /** Deletes all keys, stores and definitions; the locks of all shards are held. */
   public void clear() {
     markIncomplete();

@@ -80,7 +80,7 @@ class ClusterSeriesTest extends TwoNodes {
       assertThat(call(source, migrate.formatted("{a}s"))).isEqualTo("OK");
     }
     call(first, setSlot + " NODE " + id(first));
-    awaitReply(first, "TS.ADD {a}s 10 1 ON_DUPLICATE last", "10");
+    awaitReply(first, "TS.ADD {a}s 987654321 1", "987654321");
     awaitReply(second, "TS.MRANGE - + FILTER l=v", ALL);
   }
 }

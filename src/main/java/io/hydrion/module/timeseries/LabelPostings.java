@@ -85,7 +85,7 @@ public final class LabelPostings {
   /**
    * The keys that may match a filter: those of its most selective matcher.
    *
-   * @param terms as {@link LabelFilter#terms} returns them; at least one list
+   * @param terms as {@link LabelConditions#terms} returns them; at least one list
    */
   public List<ByteKey> candidates(List<long[]> terms) {
     // The lists are read side by side, until the shortest ends.

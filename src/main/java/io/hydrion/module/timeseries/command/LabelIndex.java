@@ -66,8 +66,7 @@ public final class LabelIndex implements KeyListener {
     }
   }
 
-  /** Whether a partition may have series with labels; it needs no lock. */
-  boolean has(Partition partition) {
+  private boolean has(Partition partition) {
     return byPartition.containsKey(partition);
   }
 

@@ -7,7 +7,7 @@ import static io.hydrion.module.timeseries.command.SeriesArguments.requireArity;
 
 import io.hydrion.execution.Request;
 import io.hydrion.module.timeseries.Aggregator;
-import io.hydrion.module.timeseries.LabelFilter;
+import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.TimeBuckets;
 import java.util.ArrayList;
@@ -49,7 +49,7 @@ final class RangeArguments {
   boolean wantsLatest;
   boolean wantsAllLabels;
   final List<String> selectedLabels = new ArrayList<>();
-  @Nullable LabelFilter filter;
+  @Nullable LabelConditions filter;
   @Nullable Grouping grouping;
 
   private final Request request;
@@ -180,8 +180,8 @@ final class RangeArguments {
   }
 
   /** Parses conditions from one argument to before another. */
-  static LabelFilter filter(Request request, int from, int to) {
-    LabelFilter filter = new LabelFilter();
+  static LabelConditions filter(Request request, int from, int to) {
+    LabelConditions filter = new LabelConditions();
     for (int i = from; i < to; i++) {
       request.memory().reserve(CONDITION_GROWTH * (8L + request.length(i)));
       require(filter.add(request.text(i)), "failed parsing labels");

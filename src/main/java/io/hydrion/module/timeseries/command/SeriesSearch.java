@@ -9,7 +9,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.memory.Copies;
 import io.hydrion.memory.Reservation;
 import io.hydrion.module.timeseries.CompactionRule;
-import io.hydrion.module.timeseries.LabelFilter;
+import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.Labels;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.Sample;
@@ -83,7 +83,7 @@ public final class SeriesSearch {
   private record Captured(ByteKey key, Labels labels, Function<SeriesBudget, SampleList> samples) {}
 
   private final LabelIndex index;
-  private final LabelFilter filter;
+  private final LabelConditions filter;
   private final Reading reading;
   private final Keyspace keyspace;
   private final int database;
@@ -100,7 +100,7 @@ public final class SeriesSearch {
   SeriesSearch(
       LabelIndex index,
       Request request,
-      LabelFilter filter,
+      LabelConditions filter,
       Reading reading,
       FanOut.@Nullable Part part,
       Supplier<List<byte[]>> command) {
@@ -213,7 +213,7 @@ public final class SeriesSearch {
 
   private void search(Shard shard, List<long[]> terms, SeriesBudget budget, Consumer<Match> to) {
     List<ByteKey> keys = new ArrayList<>();
-    underLocks(
+    keyspace.underLocks(
         1L << shard.index(),
         () -> {
           if (shard.partition(database) instanceof Partition partition) {
@@ -234,20 +234,12 @@ public final class SeriesSearch {
   private List<Captured> capture(Shard shard, List<ByteKey> keys) {
     for (long shards = 1L << shard.index(); ; ) {
       Step step = new Step(shards);
-      underLocks(shards, () -> keys.forEach(key -> lend(key, series -> step.read(key, series))));
+      keyspace.underLocks(
+          shards, () -> keys.forEach(key -> lend(key, series -> step.read(key, series))));
       if (step.missing == 0) {
         return step.captured;
       }
       shards |= step.missing;
-    }
-  }
-
-  private void underLocks(long shards, Runnable task) {
-    keyspace.locks().lock(shards);
-    try {
-      task.run();
-    } finally {
-      keyspace.locks().unlock(shards);
     }
   }
 

@@ -9,7 +9,7 @@ import io.hydrion.cluster.FanOut;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.module.timeseries.Aggregator;
-import io.hydrion.module.timeseries.LabelFilter;
+import io.hydrion.module.timeseries.LabelConditions;
 import io.hydrion.module.timeseries.Labels;
 import io.hydrion.module.timeseries.RangeQuery;
 import io.hydrion.module.timeseries.Sample;
@@ -83,7 +83,7 @@ final class SeriesSearchCommands {
       SeriesArguments.requireArity(request, request.command().accepts(argc));
     }
 
-    void run(LabelFilter filter, SeriesSearch.Reading reading, Answer answer, RespWriter out) {
+    void run(LabelConditions filter, SeriesSearch.Reading reading, Answer answer, RespWriter out) {
       SeriesSearch search =
           new SeriesSearch(
               index,

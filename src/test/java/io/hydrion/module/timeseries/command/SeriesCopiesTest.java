@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.execution.tier.TierDirectory;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.Crc64;
@@ -12,6 +13,7 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ModuleOutput;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.LogLines;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -25,7 +27,6 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -283,7 +284,7 @@ class SeriesCopiesTest extends SeriesServers {
   }
 
   @Test
-  void storeOnDisk_isIndexedAfterARestart() {
+  void storeOnDisk_isIndexedWhenItReopensInPlace() {
     Hydrion server = start("a", "save 3600 1");
     script(
         server.client(),
@@ -291,10 +292,11 @@ class SeriesCopiesTest extends SeriesServers {
         STORE.CREATE cold MAXMEMORY 1mb ENGINE disk; SELECT cold; TS.CREATE a; TS.CREATE b LABELS l v
         TS.CREATERULE a b AGGREGATION sum 10; TS.ADD a 1 1
         """);
-    server.requestStop(Set.of());
     server.close();
-    script(
-        start("a", "save 3600 1").client(),
-        "SELECT cold; TS.ADD a 10 1; TS.MGET FILTER l=v => [[b, [], [0, 1]]]");
+    try (LogLines log = new LogLines(TierDirectory.class.getName())) {
+      HydrionClient client = start("a", "save 3600 1").client();
+      assertThat(log.lines()).anyMatch(line -> line.contains("has reopened in place"));
+      script(client, "SELECT cold; TS.QUERYINDEX l=v => [b]; TS.ADD a 10 1; TS.GET b => [0, 1]");
+    }
   }
 }

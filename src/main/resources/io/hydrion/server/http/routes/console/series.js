@@ -51,7 +51,7 @@ export function SeriesValue({store, name, version}) {
       <div class="toolbar">
         ${Object.keys(SPANS).map(label => html`
           <button class=${label === span ? 'primary' : ''} aria-pressed=${label === span} onClick=${() => setSpan(label)}>${label}</button>`)}
-        <span class="wide" role="status">${bucket ? `Each point is the ${series[0].name} of ${count(bucket)} ms` : 'Every sample'}</span>
+        <span class="wide" role="status">${bucket ? `${series[0].name} of ${count(bucket)} ms` : 'Every sample'}</span>
         ${bucket > 0 && html`<${Select} label="Aggregator" value=${aggregator} options=${AGGREGATORS.map(each => [each, each])} onChange=${setAggregator} />`}
       </div>
       <${Chart} key=${x.length === 1} x=${x} series=${series} format=${number} isFitted isDiscrete=${x.length === 1} height=${260} />`}`}

@@ -12,7 +12,7 @@ import java.util.Set;
  * {@code name=} for a missing label, and each of these with {@code !=}. Not changed once it is
  * used.
  */
-public final class LabelFilter {
+public final class LabelConditions {
   /** The values of which a series must have one, by name. */
   private final Map<String, Set<String>> allowed = new HashMap<>();
 
