@@ -75,7 +75,7 @@ class ArchitectureTest {
   private static final List<String> MODULES =
       words(
           """
-          json json.path json.service sketch sketch.command vectorset vectorset.command
+          json json.path json.service sketch sketch.command vectorset vectorset.command timeseries timeseries.command
           table.data table.encoding table table.expression table.plan table.sql.text table.sql table.aggregate
           table.cpu table.gpu table.format table.typed table.service table.tool
           event event.segment event.index event.store event.proto event.client event.service event.http
@@ -151,6 +151,7 @@ class ArchitectureTest {
     "module.search.suggest, module.search.suggest protocol store.object",
     "module.search, module.search module.json module.vectorset protocol store.object"
         + " util.algorithm",
+    "module.timeseries, module.timeseries store.object",
     "persistence.log, persistence.log",
     "persistence.rdb, persistence.rdb store config"
   })

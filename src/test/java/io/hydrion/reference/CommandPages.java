@@ -35,6 +35,7 @@ final class CommandPages {
           Map.entry("pubsub", "Pub/Sub"),
           Map.entry("sorted-set", "Sorted set"),
           Map.entry("tdigest", "t-digest"),
+          Map.entry("timeseries", "Time series"),
           Map.entry("topk", "Top-k"),
           Map.entry("transactions", "Transaction"),
           Map.entry("vectorset", "Vector set"));
@@ -51,6 +52,7 @@ final class CommandPages {
           Map.entry("cluster", "operate/cluster"),
           Map.entry("event", "guides/events"),
           Map.entry("json", "guides/json"),
+          Map.entry("timeseries", "guides/time-series"),
           Map.entry("table", "guides/tables"));
 
   private final Map<String, List<CommandSpec>> groups = new TreeMap<>();

@@ -162,7 +162,8 @@ public final class VectorSetValue implements ObjectValue {
     for (int layer = nodes.level(slot); layer >= 0; layer--) {
       layers.add(
           Arrays.stream(nodes.links(slot, layer))
-              .mapToObj(to -> new Scored(get(to), space.distance(nodes.vector(slot), nodes.vector(to))))
+              .mapToObj(
+                  to -> new Scored(get(to), space.distance(nodes.vector(slot), nodes.vector(to))))
               .toList());
     }
     return layers;

@@ -34,7 +34,8 @@ final class VectorAddition {
   VectorAddition(Request request) {
     this.request = request;
     VectorArguments arguments = new VectorArguments(request);
-    long wanted = arguments.option("reduce") ? arguments.integer(1, Long.MAX_VALUE, INVALID_VECTOR) : 0;
+    long wanted =
+        arguments.option("reduce") ? arguments.integer(1, Long.MAX_VALUE, INVALID_VECTOR) : 0;
     VectorArguments.requireFewDimensions(wanted);
     reduced = (int) wanted;
     vector = arguments.vector();
@@ -64,7 +65,9 @@ final class VectorAddition {
     VectorSetValue existing = request.db().object(entry, VectorSetValue.class);
     VectorSetValue set = existing != null ? existing : new VectorSetValue(newShape());
     VectorSetShape shape = set.shape();
-    require(shape.quantization() == quantization, "ERR asked quantization mismatch with existing vector set");
+    require(
+        shape.quantization() == quantization,
+        "ERR asked quantization mismatch with existing vector set");
     require(shape.m() == m, "ERR asked M value mismatch with existing vector set");
     VectorProjection projection = shape.projection();
     int dimensions = projection == null ? vector.length : reduced;
