@@ -7,6 +7,7 @@ import io.hydrion.module.json.service.JsonModule;
 import io.hydrion.module.search.service.SearchModule;
 import io.hydrion.module.sketch.command.SketchModule;
 import io.hydrion.module.table.service.TableModule;
+import io.hydrion.module.timeseries.command.TimeSeriesModule;
 import io.hydrion.module.vectorset.command.VectorSetModule;
 import io.hydrion.store.catalog.Catalog;
 import io.hydrion.store.type.ValueTypes;
@@ -20,6 +21,7 @@ public final class Modules implements Directive.Provider {
           new SketchModule(),
           new VectorSetModule(),
           new SearchModule(),
+          new TimeSeriesModule(),
           new TableModule(),
           new EventModule());
 

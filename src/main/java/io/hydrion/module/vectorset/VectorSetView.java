@@ -60,9 +60,7 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
     GraphWalk walk = new GraphWalk(nodes, shape.space(), question.vector, check);
     AttributeFilter filter = question.filter;
     IntPredicate accepts =
-        filter == null
-            ? GraphWalk.ANY
-            : slot -> filter.accepts(get(slot).attribute(), walk::spend);
+        filter == null ? GraphWalk.ANY : slot -> filter.accepts(get(slot).attribute(), walk::spend);
     Candidates found = new Candidates(Math.max(question.count, question.ef));
     if (filter != null && question.stepsMax > 0 && question.ef != Question.EXACT && size > 0) {
       int start = walk.descend(nodes.entry(), 0);
@@ -85,7 +83,8 @@ public final class VectorSetView implements ObjectValue, AutoCloseable {
     int stride = nodes.size() / SAMPLE;
     return stride < 2
         ? 0
-        : stride * IntStream.range(0, SAMPLE).map(i -> i * stride + i % stride).filter(accepts).count();
+        : stride
+            * IntStream.range(0, SAMPLE).map(i -> i * stride + i % stride).filter(accepts).count();
   }
 
   @Override

@@ -163,7 +163,8 @@ public final class CommandSpec {
           "cms",
           "topk",
           "tdigest",
-          "search");
+          "search",
+          "timeseries");
 
   private void validate() {
     check(arity != 0, "arity 0");

@@ -110,7 +110,10 @@ class VectorSetCommandsTest extends StoreServers {
   void excesses_areRefused_andChangeNothing() {
     HydrionClient client = start("a", "maxmemory 3mb").client();
     String blob = "abcd".repeat(4096);
-    check(client, "VADD v FP32 " + blob.repeat(17) + " e", "-ERR a vector may have at most 65536 dimensions");
+    check(
+        client,
+        "VADD v FP32 " + blob.repeat(17) + " e",
+        "-ERR a vector may have at most 65536 dimensions");
     check(
         client,
         "VADD v REDUCE 1025 FP32 " + blob + " e",
@@ -168,7 +171,8 @@ class VectorSetCommandsTest extends StoreServers {
   void scriptsAclsAndExpiry_treatItLikeAnyValue() throws IOException {
     Hydrion server = start("a");
     HydrionClient client = server.client();
-    String script = "redis.call('VADD',KEYS[1],'VALUES',1,1,'e')return(redis.call('VSIM',KEYS[1],'ELE','e'))";
+    String script =
+        "redis.call('VADD',KEYS[1],'VALUES',1,1,'e')return(redis.call('VSIM',KEYS[1],'ELE','e'))";
     check(client, "EVAL " + script + " 1 v", List.of("e"));
     check(client, "ACL SETUSER reader on nopass %R~v +@read", "OK");
     check(client, "ACL DRYRUN reader VSIM v ELE e", "OK");
