@@ -236,7 +236,9 @@ public final class SearchModel {
             WORDS.stream()
                 .filter(each -> editDistance(each, word) <= 1)
                 .collect(Collectors.toSet());
-        yield new Expected("%" + word + "%", anyWord("tb", near::contains));
+        yield new Expected(
+            "%" + word + "%",
+            anyWord("tb", near::contains).or(anyWord("t", each -> stem(each).equals(word))));
       }
       default -> phrase(word, any(WORDS.stream().filter(each -> !each.equals(word)).toList()));
     };

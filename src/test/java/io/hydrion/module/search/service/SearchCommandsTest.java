@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.QuotedWords;
 import io.hydrion.util.time.Clock;
@@ -72,6 +73,7 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
+  @Integration
   void query_waitsForABuild_andDropWithDocumentsIsLogged() {
     Hydrion server = start("a", "appendonly yes");
     HydrionClient client = server.client();
@@ -89,6 +91,7 @@ class SearchCommandsTest extends SearchServers {
   }
 
   @Test
+  @Integration
   void timeout_isAnError() {
     AtomicLong nanos = new AtomicLong();
     Clock hurried =

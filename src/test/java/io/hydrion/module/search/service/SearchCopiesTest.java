@@ -130,6 +130,7 @@ class SearchCopiesTest extends SearchServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"save 3600 1", "appendonly yes"})
+  @Integration
   void restart_takesTheGraphFromItsFile_unlessThatIsDamaged(String directive) throws IOException {
     Hydrion server = start("a", directive);
     check(server.client(), VECTORS, "OK");

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RecordedSession;
 import io.hydrion.testing.SearchModel;
 import io.hydrion.testing.TestEffort;
@@ -65,6 +66,7 @@ class SearchModelTest extends SearchServers {
   }
 
   @Test
+  @Integration
   void queries_agreeWithAScan_afterEviction() {
     HydrionClient client = start("a", "maxmemory-policy allkeys-random").client();
     SearchModel model = model(client, false, 1600);
@@ -79,6 +81,7 @@ class SearchModelTest extends SearchServers {
   }
 
   @Test
+  @Integration
   void replica_agreesWithAScan_alsoOfWhatItMayNotRemoveYet() {
     Hydrion primary = start("a");
     SearchModel writer = model(primary.client(), false, 192);
@@ -101,13 +104,15 @@ class SearchModelTest extends SearchServers {
     awaitSync(primary, replica);
     check(replica.client(), "FT._LIST", List.of("texts"));
     assertThat(total(replica.client(), "other", "all")).isEqualTo(5);
-    assertThat(run(replica.client(), "DEBUG DIGEST")).isEqualTo(run(primary.client(), "DEBUG DIGEST"));
+    assertThat(run(replica.client(), "DEBUG DIGEST"))
+        .isEqualTo(run(primary.client(), "DEBUG DIGEST"));
   }
 
   /**
    * Each document always matches by its tag, and its number decides whether it matches the range.
    */
   @Test
+  @Integration
   void concurrentWrites_neverShortenAPage_norShowContentsThatDoNotMatch() throws Exception {
     Hydrion server = start("a");
     HydrionClient client = server.client();
