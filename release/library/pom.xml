@@ -25,6 +25,8 @@
     <server>${project.basedir}/../..</server>
     <!-- Only the part for HTTP can serve these files, so they are in its jar. -->
     <console>io/hydrion/server/http/routes/console/**</console>
+    <!-- These classes need Calcite, so they are in the jar for SQL. -->
+    <planner>%regex[io/hydrion/module/table/sql/(?!Sql[.$])[^/]*\.class]</planner>
   </properties>
 
   <!-- The server's libraries, in the versions that its own build has. -->
@@ -253,7 +255,10 @@
                 <filter>
                   <artifact>io.hydrion:*</artifact>
                   <includes><include>**</include></includes>
-                  <excludes><exclude>${console}</exclude></excludes>
+                  <excludes>
+                    <exclude>${console}</exclude>
+                    <exclude>${planner}</exclude>
+                  </excludes>
                 </filter>
                 <filter>
                   <artifact>io.netty:*</artifact>
@@ -268,6 +273,10 @@
                 <filter>
                   <artifact>com.github.ben-manes.caffeine:*</artifact>
                   <includes><include>**</include></includes>
+                  <!-- It has a class for each mix of options. We use only bounds, listeners and weak keys. -->
+                  <excludes>
+                    <exclude>%regex[.*/cache/(?![SWPF]SL?(M[SW])?\.class)[A-Z]+\.class]</exclude>
+                  </excludes>
                 </filter>
               </filters>
             </configuration>
@@ -312,6 +321,7 @@
               <shadedClassifierName>sql</shadedClassifierName>
               <artifactSet>
                 <includes>
+                  <include>io.hydrion:hydrion-server</include>
                   <include>org.apache.calcite*:*</include>
                   <include>com.fasterxml.*:*</include>
                   <include>org.yaml:*</include>
@@ -331,8 +341,14 @@
                   <include>org.ow2.asm:*</include>
                   <include>org.slf4j:*</include>
                 </includes>
-                <excludes><exclude>io.hydrion:*</exclude></excludes>
+                <excludes><exclude>io.hydrion:hydrion</exclude></excludes>
               </artifactSet>
+              <filters combine.children="append">
+                <filter>
+                  <artifact>io.hydrion:hydrion-server</artifact>
+                  <includes><include>${planner}</include></includes>
+                </filter>
+              </filters>
               <extraArtifacts>org.slf4j:slf4j-jdk14:2.0.18</extraArtifacts>
             </configuration>
           </execution>

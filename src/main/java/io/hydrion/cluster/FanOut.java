@@ -113,6 +113,50 @@ public final class FanOut {
     }
   }
 
+  /**
+   * Deletes keys that {@link #run} has found, wherever they are, and blocks until they are gone.
+   *
+   * @throws CommandError with the error of a node, such as TRYAGAIN for a key that has moved since
+   */
+  public void delete(List<byte[]> keys, Runnable check) {
+    Topology topology = cluster.view().topology();
+    List<CompletableFuture<byte[]>> pending = new ArrayList<>();
+    for (byte[] key : keys) {
+      if (!(topology.owner(Slots.of(key, 0, key.length)) instanceof Node owner)) {
+        throw new CommandError(Cluster.DOWN);
+      }
+      RespWriter command = new RespWriter();
+      command.array(2);
+      command.bulk("DEL");
+      command.bulk(key);
+      pending.add(sender.apply(owner, command.toBytes()));
+    }
+    for (CompletableFuture<byte[]> each : pending) {
+      if (errorOf(await(each, check)) instanceof String error) {
+        throw new CommandError(Proxy.isRedirection(error) ? SlotInterceptor.SLOTS_MOVING : error);
+      }
+    }
+  }
+
+  private static @Nullable String errorOf(byte[] reply) {
+    return reply[0] == '-' ? Bytes.string(reply, 1, reply.length - 3) : null;
+  }
+
+  private static byte[] await(CompletableFuture<byte[]> reply, Runnable check) {
+    while (true) {
+      try {
+        return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException e) {
+        check.run();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new CommandError(Errors.INTERRUPTED);
+      } catch (ExecutionException e) {
+        throw new IllegalStateException(e);
+      }
+    }
+  }
+
   private static List<Node> owners(Topology topology) {
     List<Node> owners = ScatterGather.primaries(topology);
     int covered =
@@ -153,13 +197,13 @@ public final class FanOut {
           nodes.stream().map(node -> sender.apply(node, bytes)).toList();
       boolean isComplete = true;
       for (int i = 0; i < nodes.size(); i++) {
-        byte[] reply = await(pending.get(i));
-        if (reply[0] != '-') {
+        byte[] reply = await(pending.get(i), check);
+        String error = errorOf(reply);
+        if (error == null) {
           memory.grow(reply.length);
           replies.add(reply);
           continue;
         }
-        String error = Bytes.string(reply, 1, reply.length - 3);
         if (!error.equals(SlotInterceptor.SLOTS_MOVING)) {
           throw new CommandError(error);
         }
@@ -167,21 +211,6 @@ public final class FanOut {
         isComplete = false;
       }
       return isComplete;
-    }
-
-    private byte[] await(CompletableFuture<byte[]> reply) {
-      while (true) {
-        try {
-          return reply.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-          check.run();
-        } catch (InterruptedException e) {
-          Thread.currentThread().interrupt();
-          throw new CommandError(Errors.INTERRUPTED);
-        } catch (ExecutionException e) {
-          throw new IllegalStateException(e);
-        }
-      }
     }
   }
 

@@ -802,6 +802,11 @@ public final class Database implements AggregateValue.Owner, ChangeOrigin {
   }
 
   @Override
+  public boolean isCompound() {
+    return !worker.locks().isForOneKey();
+  }
+
+  @Override
   public long nowMillis() {
     return worker.nowMillis();
   }

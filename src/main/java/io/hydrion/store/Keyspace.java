@@ -189,21 +189,30 @@ public final class Keyspace {
     }
   }
 
-  /** As {@link #underLock}; false if it has not run, because the lock was held for so long. */
-  public boolean tryUnderLock(int slot, long waitNanos, Runnable task) {
-    Shard shard = shardOfSlot(slot);
-    if (!shard.tryLock() && !shard.tryLock(waitNanos)) {
-      return false;
-    }
+  /**
+   * Runs a brief task that changes nothing under the locks of a set of shards. The caller holds all
+   * of them, or no lock.
+   *
+   * @return false if it has not run, because one of the locks was held for so long
+   */
+  public boolean tryUnderLocks(long set, long waitNanos, Runnable task) {
+    long held = 0;
     try {
+      for (long rest = set; rest != 0; rest &= rest - 1) {
+        Shard shard = shards[Long.numberOfTrailingZeros(rest)];
+        if (!shard.tryLock() && !shard.tryLock(waitNanos)) {
+          return false;
+        }
+        held |= Long.lowestOneBit(rest);
+      }
       task.run();
       return true;
     } finally {
-      shard.unlock();
+      locks.unlock(held);
     }
   }
 
-  /** As above, under the locks of a set of shards. The caller holds all of them, or no lock. */
+  /** As above, however long the wait for the locks takes. */
   public void underLocks(long set, Runnable task) {
     locks.lock(set);
     try {

@@ -71,9 +71,20 @@ class ClusterSearchTest extends TwoNodes {
     assertThat(call(second, "FT.ALIASADD other idx")).isEqualTo("OK");
     assertThat(call(first, "FLUSHALL")).isEqualTo("OK");
     assertThat(call(first, "FT.SEARCH other *")).isEqualTo("[0]");
-    assertThat(call(first, "FT.DROPINDEX idx DD")).startsWith("ERR In a cluster");
     assertThat(call(first, "FT.DROPINDEX idx")).isEqualTo("OK");
     assertThat(call(second, "FT.SEARCH idx *")).isEqualTo("No such index idx");
+  }
+
+  @Test
+  void dropWithDocuments_deletesThemOnAllShards() {
+    assertThat(call(first, "FT.CREATE idx PREFIX 1 d: SCHEMA a TAG")).isEqualTo("OK");
+    for (int i = 0; i < 700; i++) {
+      CommandTest.run(first.client(), "HSET", "d:" + i, "a", "x");
+    }
+    call(first, "HSET other a x");
+    assertThat(call(second, "FT.DROPINDEX idx DD")).isEqualTo("OK");
+    assertThat(call(first, "KEYS *")).isEqualTo("[other]");
+    assertThat(call(first, "FT._LIST")).isEqualTo("[]");
   }
 
   @Test

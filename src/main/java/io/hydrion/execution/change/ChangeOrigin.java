@@ -13,6 +13,9 @@ public interface ChangeOrigin {
   /** Whether the change has been made before: it comes from a log, or from the primary. */
   boolean isReplaying();
 
+  /** Whether other changes may belong to it, as in a transaction, a script or a RENAME. */
+  boolean isCompound();
+
   /** When the command began, in ms since the epoch. */
   long nowMillis();
 
@@ -32,6 +35,11 @@ public interface ChangeOrigin {
     @Override
     public boolean isReplaying() {
       return false;
+    }
+
+    @Override
+    public boolean isCompound() {
+      return true;
     }
 
     @Override

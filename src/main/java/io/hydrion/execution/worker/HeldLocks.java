@@ -105,6 +105,11 @@ public final class HeldLocks {
     }
   }
 
+  /** Whether it holds the lock of a client's command that has one key. */
+  public boolean isForOneKey() {
+    return single != NONE;
+  }
+
   /** The shards that are held. */
   public long held() {
     return single == NONE ? set : set | 1L << single;

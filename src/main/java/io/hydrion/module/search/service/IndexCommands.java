@@ -5,6 +5,7 @@ import static io.hydrion.protocol.spec.CommandFlags.MODULE;
 import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.command.CatalogChanges;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.CommandDefinition;
@@ -240,10 +241,9 @@ public final class IndexCommands {
     if (found == null || !deletes) {
       drop.handle(request, out);
       return;
-    } else if (!request.isWrite()) {
-      throw new CommandError(
-          "ERR In a cluster, an index cannot be dropped with its documents: drop it, and delete the"
-              + " keys");
+    } else if (!request.isReplaying() && context.cluster() instanceof Cluster cluster) {
+      DocumentRemoval.startInCluster(request, cluster, found.require().name(), drop);
+      return;
     }
     LiveIndex live = found.require();
     scan(request, live, request.mayBlock() ? QUICK_SCAN_WORK : Long.MAX_VALUE);

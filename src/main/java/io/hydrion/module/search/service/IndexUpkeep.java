@@ -142,7 +142,7 @@ final class IndexUpkeep {
       }
       state.starvedNanos = 0;
       Runnable step = () -> scan.step(shard, server.clock().millis());
-      if (!server.keyspace().tryUnderLock(shard.firstSlot(), TURN_NANOS, step)) {
+      if (!server.keyspace().tryUnderLocks(1L << shard.index(), TURN_NANOS, step)) {
         break; // a script may hold it for long
       } else if (shard.isContended()) { // the lock is not fair
         LockSupport.parkNanos(HANDOVER_NANOS);

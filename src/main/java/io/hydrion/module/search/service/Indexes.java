@@ -286,6 +286,9 @@ final class Indexes implements KeyListener {
           && !(context.isLoading()
               && live.scan() instanceof IndexScan scan
               && scan.progress() == 0)) {
+        if (origin.isCompound()) {
+          live.beginCompoundWrite(change.shard());
+        }
         live.update(key, change.shard(), origin.nowMillis());
         upkeep.noteWrite(live);
       }

@@ -16,6 +16,7 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.hash.HashValue;
 import java.nio.ByteBuffer;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -29,6 +30,8 @@ final class LiveIndex {
   private final SearchIndex index;
   private final Consumer<Throwable> onFailure;
   private final LongAdder uses = new LongAdder();
+  private final AtomicLong compoundWrites = new AtomicLong();
+  private final AtomicLong compoundShards = new AtomicLong();
   private volatile IndexDefinition definition;
 
   /** Null once all keys are in the index. */
@@ -125,6 +128,32 @@ final class LiveIndex {
     boolean isLinking = scan() != null || !upkeep.isLinked;
     double linked = isLinking ? Math.max(0, 1 - index.backlog() / (vectors + 1.0)) : 1;
     return (scan() instanceof IndexScan current ? current.progress() : 1) * linked;
+  }
+
+  /**
+   * Announces an update that others may follow under the same locks. A snapshot is isolated from it
+   * if it is taken under the locks of the {@link #compoundShards}, and no such write has come since
+   * before those were asked for.
+   */
+  void beginCompoundWrite(Shard shard) {
+    compoundShards.getAndUpdate(shards -> shards | 1L << shard.index());
+    compoundWrites.incrementAndGet();
+  }
+
+  long compoundWrites() {
+    return compoundWrites.get();
+  }
+
+  /** The shards in which such writes may still be under way, one bit each. */
+  long compoundShards() {
+    return compoundShards.get();
+  }
+
+  /** Notes that none is in some shards, whose locks the caller holds. */
+  void endCompoundWrites(long shards) {
+    if (shards != 0) {
+      compoundShards.getAndUpdate(known -> known & ~shards);
+    }
   }
 
   boolean covers(ByteBuffer key, int offset, int length) {

@@ -286,7 +286,7 @@ final class QueryCall implements AutoCloseable {
   private void takeSnapshot() {
     now = place == Place.BACKGROUND ? server.clock().millis() : now;
     while (true) {
-      IndexSnapshot taken = live.index().snapshot();
+      IndexSnapshot taken = isolatedSnapshot();
       requireOpen();
       List<byte[]> expired = taken.expired(now, EXPIRED_PER_ROUND);
       if (expired.isEmpty()) {
@@ -298,6 +298,34 @@ final class QueryCall implements AutoCloseable {
         underLock(Slots.of(key, 0, key.length), shard -> live.update(key, shard, now));
       }
       live.upkeep.isWritten = true;
+    }
+  }
+
+  /** One that has all or nothing of each transaction, script and command with several keys. */
+  private IndexSnapshot isolatedSnapshot() {
+    for (boolean locksAll = false; ; locksAll = !locksAll) {
+      long writes = live.compoundWrites();
+      long shards = locksAll ? server.keyspace().allShards() : live.compoundShards();
+      IndexSnapshot[] taken = {null};
+      Runnable take =
+          () -> {
+            taken[0] = live.index().snapshot();
+            live.endCompoundWrites(nested == null ? shards : 0); // its own transaction goes on
+          };
+      if (nested != null && nested.isNested()) {
+        nested.worker().locks().holdMore(shards);
+      }
+      long waitNanos = place == Place.EVENT_LOOP ? EVENT_LOOP_LOCK_NANOS : WAIT_NANOS;
+      if (server.keyspace().tryUnderLocks(shards, waitNanos, take)) {
+        if (locksAll || live.compoundWrites() == writes) {
+          return requireNonNull(taken[0]);
+        }
+      } else if (place == Place.EVENT_LOOP) {
+        throw Restart.inBackground();
+      } else {
+        checkTime();
+        LockSupport.parkNanos(WAIT_NANOS); // others need the locks that it has held meanwhile
+      }
     }
   }
 
@@ -324,7 +352,7 @@ final class QueryCall implements AutoCloseable {
         server.keyspace().underLock(slot, () -> task.accept(shard));
       } else if (!server
           .keyspace()
-          .tryUnderLock(slot, EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
+          .tryUnderLocks(1L << shard.index(), EVENT_LOOP_LOCK_NANOS, () -> task.accept(shard))) {
         throw Restart.inBackground();
       }
     } finally {

@@ -29,6 +29,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -220,18 +221,27 @@ final class QueryRunner {
       call.takeTurn();
       for (byte[] reply : replies) {
         call.work.reserve(4L * reply.length);
-        List<?> items = (List<?>) requireNonNull(new RespReader(reply, reply.length).next());
-        List<Datum[]> rows = new ArrayList<>();
-        for (int i = 0; i < items.size(); i += 2) {
-          rows.add(
-              RowCodec.decode(
-                  ByteBuffer.wrap((byte[]) items.get(i + 1)), ((Long) items.get(i)).intValue()));
-          call.work.reserve(Datum.heapBytes(Arrays.asList(rows.getLast())));
-        }
+        parts.add(rows(reply, call.work::reserve));
         call.work.release(4L * reply.length);
-        parts.add(rows);
       }
     }
     return parts;
+  }
+
+  /**
+   * Reads what {@link #answer} has written.
+   *
+   * @param memory is told the size of each row
+   */
+  static List<Datum[]> rows(byte[] reply, LongConsumer memory) {
+    List<?> items = (List<?>) requireNonNull(new RespReader(reply, reply.length).next());
+    List<Datum[]> rows = new ArrayList<>();
+    for (int i = 0; i < items.size(); i += 2) {
+      rows.add(
+          RowCodec.decode(
+              ByteBuffer.wrap((byte[]) items.get(i + 1)), ((Long) items.get(i)).intValue()));
+      memory.accept(Datum.heapBytes(Arrays.asList(rows.getLast())));
+    }
+    return rows;
   }
 }

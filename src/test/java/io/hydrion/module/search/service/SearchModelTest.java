@@ -18,6 +18,7 @@ import java.util.Random;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -106,6 +107,34 @@ class SearchModelTest extends SearchServers {
     assertThat(total(replica.client(), "other", "all")).isEqualTo(5);
     assertThat(run(replica.client(), "DEBUG DIGEST"))
         .isEqualTo(run(primary.client(), "DEBUG DIGEST"));
+  }
+
+  @Test
+  void transactionsAndRenames_areSeenWholeOrNotAtAll() throws Exception {
+    Hydrion server = start("a", "search-timeout 0");
+    HydrionClient client = server.client();
+    check(client, "FT.CREATE idx SCHEMA n NUMERIC", "OK");
+    run(client, "HSET a n 1");
+    AtomicBoolean isDone = new AtomicBoolean();
+    FutureTask<Void> writer =
+        new FutureTask<>(
+            () -> {
+              HydrionClient own = server.newClient();
+              while (!isDone.get()) {
+                Stream.of("MULTI", "DEL a", "HSET b n 1", "EXEC", "RENAME b a")
+                    .forEach(command -> run(own, command));
+              }
+              return null;
+            });
+    Thread.ofPlatform().start(writer);
+    try {
+      for (int i = 0; i < TestEffort.times(1000); i++) {
+        assertThat(total(client, "idx", "*")).isEqualTo(1);
+      }
+    } finally {
+      isDone.set(true);
+    }
+    writer.get();
   }
 
   /**
