@@ -5,6 +5,8 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.security.acl.AclLog;
 import io.hydrion.security.acl.Denial;
 import io.hydrion.security.acl.User;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.function.IntPredicate;
@@ -113,6 +115,20 @@ public final class Authorization {
         .allMatch(
             prefix ->
                 user.rules().allowPrefix(request.command(), request, database, prefix, writes));
+  }
+
+  /**
+   * Checks a value that arrives in a database. The keys that it links to may still link to its
+   * name, so the client could otherwise reach them through it.
+   */
+  public static void requireLinkedKeys(Request request, Partition partition, Entry entry) {
+    if (entry.isObject()) {
+      List<String> links =
+          partition.object(entry).links().stream().map(key -> Bytes.string(key.bytes())).toList();
+      if (!mayAccessPrefixes(request, links, true)) {
+        throw new CommandError("NOPERM The value links to a key that the user may not access");
+      }
+    }
   }
 
   /** Checks again, under a command's locks, what a change of the stores may have made untrue. */

@@ -39,6 +39,7 @@ class ErrorsPageTest {
           "ALL",
           "DURATION",
           "FUNCTION",
+          "HNSW",
           "HTTP",
           "LATENCY",
           "METRICS",
@@ -80,6 +81,7 @@ class ErrorsPageTest {
     Set<String> known = new HashSet<>(NO_CODES);
     known.addAll(listed().map(error -> error.split(" ", 2)[0]).collect(toSet()));
     found.keySet().removeAll(known);
+    found.values().removeIf(name -> name.contains(".search.")); // as in Redis, they have no codes
     assertThat(found).as("codes that belong into %s, or else into NO_CODES", PAGE).isEmpty();
   }
 

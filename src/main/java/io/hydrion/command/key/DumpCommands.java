@@ -7,6 +7,7 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -189,6 +190,7 @@ public final class DumpCommands {
       LOG.warn("RESTORE of a bad payload: {}", new UserData(String.valueOf(corrupt.getMessage())));
       throw new CommandError("ERR Bad data format");
     }
+    Authorization.requireLinkedKeys(request, draft.partition(), draft.entry());
     store(request, entry, draft, options, ttl);
     out.ok();
   }

@@ -7,6 +7,7 @@ import static io.hydrion.protocol.spec.CommandFlags.*;
 import static io.hydrion.protocol.spec.CommandFlags.FOLLOWS_LINKS;
 
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -272,6 +273,7 @@ public final class GenericCommands {
       out.integer(0);
       return;
     }
+    Authorization.requireLinkedKeys(request, db.partition(source), source);
     Entry moved = request.otherKey(1);
     db.select(to);
     boolean isFree = !db.write(moved);

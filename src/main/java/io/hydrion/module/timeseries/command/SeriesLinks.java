@@ -159,7 +159,8 @@ final class SeriesLinks implements TimeSeries.Destinations {
   /** Looks up a series that has changed in place, and signals that. */
   static void changed(Request request, Entry entry, String event) {
     Database db = request.db();
-    boolean found = db.peek(entry);
+    boolean found =
+        db.write(entry); // a destination counts as used, so that it is not evicted first
     assert found;
     db.partition(entry).recountObject(entry);
     db.changed(entry, KeyspaceEvents.MODULE, event);

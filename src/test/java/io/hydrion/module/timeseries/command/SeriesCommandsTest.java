@@ -266,6 +266,29 @@ class SeriesCommandsTest extends SeriesServers {
   }
 
   @Test
+  void destination_countsAsUsed_whenItsRuleWrites() {
+    HydrionClient client = start("a", "maxmemory-policy allkeys-lru").client();
+    script(client, "TS.ADD s 1 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION last 1; TS.ADD s 2 2");
+    clock.advanceMillis(60_000);
+    script(client, "OBJECT IDLETIME d => 60; TS.ADD s 3 3; OBJECT IDLETIME d => 0");
+  }
+
+  @Test
+  void restoreAndMove_ofASeriesWithARule_needBothKeys() {
+    Hydrion source = start("a");
+    Hydrion target = start("b");
+    String pair = "TS.CREATE secret; TS.CREATE pub; TS.CREATERULE secret pub AGGREGATION last 1";
+    script(source.client(), pair);
+    script(target.client(), pair + "; DEL pub; ACL SETUSER u on nopass +@all ~pub*");
+    String migrate = "MIGRATE 127.0.0.1 " + target.port() + " pub 0 60000";
+    assertThat(run(source.client(), migrate + " AUTH2 u x"))
+        .asString()
+        .contains("NOPERM The value links");
+    assertThat(run(source.client(), migrate)).isEqualTo("OK");
+    script(target.client(), "AUTH u x; MOVE pub 1 => -NOPERM The value links…");
+  }
+
+  @Test
   void longRange_isReadBesideTheLocks_withinWorkMemory() {
     HydrionClient client = start("a", "work-memory 16mb").client();
     fill(client, "s", 20_000);
