@@ -392,6 +392,7 @@ public final class Engine implements AutoCloseable {
     Settings settings = context.settings();
     budget.register(Part.KEYS, context.keyspace()::memory);
     budget.register(Part.STORES, context.keyspace().stores()::overhead);
+    budget.register(Part.CATALOG, context.keyspace().catalog()::bytes);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
     budget.register(Part.USERS, context.users()::memory);
     budget.register(

@@ -10,4 +10,7 @@ public interface DirectReclaim {
    * machine has for data. The worker keeps its locks. The declared keys stay, but may move.
    */
   void assistNested(Request request);
+
+  /** Makes the background evict, if it has to: the data has grown without a write. */
+  void evictSoon();
 }

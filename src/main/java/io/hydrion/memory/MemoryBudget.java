@@ -28,6 +28,8 @@ public final class MemoryBudget implements AutoCloseable {
     KEYS(Kind.DATA),
     /** Search indexes, and the labels of time series. */
     INDEXES(Kind.DATA),
+    /** The definitions beside the keys, estimated. */
+    CATALOG(Kind.DATA),
     /** What the eviction policies of named stores keep. */
     STORES(Kind.DATA),
     /** The code of scripts and functions. */

@@ -119,6 +119,11 @@ public final class Reclaimer implements DirectReclaim {
     eviction.shrinkSoon();
   }
 
+  @Override
+  public void evictSoon() {
+    eviction.shrinkSoon();
+  }
+
   /** Defragments, and then returns all free memory to the system, without waiting for it. */
   public void purge() {
     isPurgeWanted.set(true);

@@ -29,12 +29,19 @@ public final class Catalog {
   private final List<Consumer<List<CatalogEntry>>> listeners = new CopyOnWriteArrayList<>();
   private volatile List<CatalogEntry> entries = List.of();
 
+  private volatile long bytes;
+
   @GuardedBy("this")
   private boolean isShared;
 
   /** By database, and then by name. */
   public List<CatalogEntry> entries() {
     return entries;
+  }
+
+  /** About the heap that the entries take. */
+  public long bytes() {
+    return bytes;
   }
 
   /**
@@ -69,6 +76,7 @@ public final class Catalog {
     List<CatalogEntry> unique = List.copyOf(sorted);
     if (!unique.equals(entries)) {
       entries = unique;
+      bytes = unique.stream().mapToLong(CatalogEntry::bytes).sum();
       listeners.forEach(listener -> listener.accept(unique));
     }
   }

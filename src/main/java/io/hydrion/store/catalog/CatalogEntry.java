@@ -46,6 +46,11 @@ public record CatalogEntry(int database, String name, List<List<String>> command
     return words;
   }
 
+  /** About the heap that it takes, with as much again for what its module makes of it. */
+  long bytes() {
+    return 2 * commands.stream().flatMap(List::stream).mapToLong(word -> 64L + word.length()).sum();
+  }
+
   /** The database and the name, in printable ASCII. */
   public String id() {
     return QuotedWords.join(List.of(Integer.toString(database), name));

@@ -52,7 +52,7 @@ public final class SearchIndex {
    */
   public record History(long added, long failures, String lastError, String lastKey) {}
 
-  /** A definition, and the number that goes into the fingerprints of its documents. */
+  /** A definition, and how often its synonyms have changed, which goes into the fingerprints. */
   private record Schema(
       IndexDefinition definition, int version, Map<Integer, VectorIndex> vectors) {}
 
@@ -114,7 +114,9 @@ public final class SearchIndex {
 
   /** Takes a definition with more fields or synonyms, for the documents that are written later. */
   public synchronized void extend(IndexDefinition definition) {
-    schema = new Schema(definition, schema.version + 1, vectors(definition, schema.vectors));
+    int version =
+        schema.version + (definition.synonyms().equals(schema.definition.synonyms()) ? 0 : 1);
+    schema = new Schema(definition, version, vectors(definition, schema.vectors));
     latest = null;
   }
 

@@ -3,7 +3,6 @@ package io.hydrion.module.search.schema;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.memory.Heap;
-import io.hydrion.memory.NoMemoryException;
 import io.hydrion.module.search.aggregate.AggregateBudget;
 import io.hydrion.module.search.aggregate.Datum;
 import io.hydrion.module.search.aggregate.Formula;
@@ -39,6 +38,13 @@ public final class DocumentAnalysis {
 
   /** The most that the key and the indexed values of a document may have together, in bytes. */
   public static final int BYTES_MAX = 8 << 20;
+
+  /**
+   * The most words, stems and tags of a document: its writer holds a lock while they are sorted.
+   */
+  private static final int TERMS_MAX = 300_000;
+
+  private static final int TERMS_PER_CHECK = 8192;
 
   /** The field of a term that has no position. */
   public static final int NO_FIELD = -1;
@@ -91,7 +97,7 @@ public final class DocumentAnalysis {
   /**
    * Reads a document.
    *
-   * @param version goes into the fingerprint, which thus differs once the definition has changed
+   * @param version goes into the fingerprint, which thus differs once the synonyms have changed
    * @return null if it does not pass the index's FILTER
    * @throws CommandError when it is too large
    */
@@ -148,7 +154,10 @@ public final class DocumentAnalysis {
   private void read(IndexField field, DocumentContent content) {
     List<Datum> found = content.values(field.path(), this::take);
     values.add(found);
-    mix(new Datum.Items(found));
+    if (!found.isEmpty() || field.has(Flag.INDEXMISSING)) { // else FT.ALTER changes nothing for it
+      mix(field.number());
+      mix(new Datum.Items(found));
+    }
     if (field.has(Flag.SORTABLE) && field.type() != Type.NUMERIC && !found.isEmpty()) {
       Datum shown =
           found.getFirst() instanceof Datum.Text text
@@ -208,14 +217,10 @@ public final class DocumentAnalysis {
   /**
    * Makes terms, numbers and vectors of the values.
    *
-   * @throws CommandError when a value does not fit its field; the document is then not indexed
-   * @throws NoMemoryException when the heap has no room for a large document's terms
+   * @throws CommandError when a value does not fit its field, or there are too many terms; the
+   *     document is then not indexed
    */
   public void analyze() {
-    long needed = readBytes * TERM_BYTES / 2;
-    if (needed > Heap.UNCHECKED_MAX && !Heap.fits(needed)) {
-      throw NoMemoryException.forWork(needed);
-    }
     for (IndexField field : definition.fields()) {
       List<Datum> all = new ArrayList<>();
       for (Datum value : values.get(field.number())) {
@@ -264,6 +269,11 @@ public final class DocumentAnalysis {
   }
 
   private void addTerm(String term, int field) {
+    if (terms.size() == TERMS_MAX) {
+      throw new CommandError("A document may have at most " + TERMS_MAX + " words, stems and tags");
+    } else if ((terms.size() + 1) % TERMS_PER_CHECK == 0 && !Heap.fits(4 * bytes)) { // to seal it
+      throw new CommandError("There is no memory for the terms of so large a document");
+    }
     terms.add(term);
     places.add(field);
     places.add(position);

@@ -113,7 +113,13 @@ final class IndexUpkeep {
     if (live.scan() instanceof IndexScan scan) {
       state.isLinked = false;
       index.allowBacklog();
-      return build(live, scan, began) | index.merge(false);
+      boolean hasBuilt = build(live, scan, began);
+      if (!server.budget().isWithinLimit()) {
+        server.reclaim().get().evictSoon();
+      }
+      boolean hasMerged = index.merge(!hasBuilt); // small segments take more than large ones
+      state.starvedNanos = hasMerged ? 0 : state.starvedNanos;
+      return hasBuilt || hasMerged;
     } else if (!state.hasReadGraphs) {
       graphs.adopt(live);
       state.hasReadGraphs = true;

@@ -127,7 +127,7 @@ final class LiveIndex {
     long vectors = index.vectors().values().stream().mapToLong(VectorIndex::size).sum();
     boolean isLinking = scan() != null || !upkeep.isLinked;
     double linked = isLinking ? Math.max(0, 1 - index.backlog() / (vectors + 1.0)) : 1;
-    return (scan() instanceof IndexScan current ? current.progress() : 1) * linked;
+    return (scan() instanceof IndexScan current ? current.progress() : 1) * (1 + linked) / 2;
   }
 
   /**

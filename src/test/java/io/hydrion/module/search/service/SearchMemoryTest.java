@@ -64,6 +64,29 @@ class SearchMemoryTest extends SearchServers {
 
   @Test
   @Integration
+  void buildInAFullCache_evictsKeys() {
+    Hydrion server = start("a", "maxmemory-policy allkeys-lru");
+    HydrionClient client = server.client();
+    writeTexts(client, 0, 6000);
+    check(client, "CONFIG SET maxmemory " + (budget(server).data() + 50_000), "OK");
+    check(client, TEXTS, "OK");
+    assertThat(total(client, "texts", "all")).isBetween(1000L, 5999L);
+  }
+
+  @Test
+  void alter_leavesDocumentsWithoutTheAttributeAsTheyAre() {
+    HydrionClient client = start("a").client();
+    check(client, TEXTS, "OK");
+    writeTexts(client, 0, 100);
+    run(client, "HSET t:1 later x");
+    double added = figure(client, "texts", "max_doc_id");
+    check(client, "FT.ALTER texts SCHEMA ADD later TAG", "OK");
+    assertThat(total(client, "texts", "@later:{x}")).isEqualTo(1);
+    assertThat(figure(client, "texts", "max_doc_id")).isEqualTo(added + 1);
+  }
+
+  @Test
+  @Integration
   void eviction_makesRoomForTheIndex_withoutOvershooting() {
     Hydrion server = start("a", "maxmemory-policy allkeys-random");
     HydrionClient client = server.client();
@@ -96,6 +119,8 @@ class SearchMemoryTest extends SearchServers {
     check(client, "HSET t:0 text " + "x".repeat(9 << 20), 1L);
     assertThat(total(client, "texts", "*")).isEqualTo(29);
     assertThat(run(client, "FT.INFO texts")).asString().contains("at most 8 MB", "t:0");
+    CommandTest.run(client, "HSET", "t:1", "text", "x ".repeat(300_001));
+    assertThat(total(client, "texts", "*")).isEqualTo(28);
   }
 
   /** The share of the ten nearest among the first so many vectors that queries find. */
