@@ -25,8 +25,10 @@
     <server>${project.basedir}/../..</server>
     <!-- Only the part for HTTP can serve these files, so they are in its jar. -->
     <console>io/hydrion/server/http/routes/console/**</console>
-    <!-- These classes need Calcite, so they are in the jar for SQL. -->
-    <planner>%regex[io/hydrion/module/table/sql/(?!Sql[.$])[^/]*\.class]</planner>
+    <!-- So are these classes, which need Protobuf. -->
+    <messages>io/hydrion/module/event/proto/**</messages>
+    <!-- These need Calcite, so they are in the jar for SQL. -->
+    <planner>%regex[io/hydrion/module/table/sql/(?!Sql[.$])[^/]*[.]class]</planner>
   </properties>
 
   <!-- The server's libraries, in the versions that its own build has. -->
@@ -257,6 +259,7 @@
                   <includes><include>**</include></includes>
                   <excludes>
                     <exclude>${console}</exclude>
+                    <exclude>${messages}</exclude>
                     <exclude>${planner}</exclude>
                   </excludes>
                 </filter>
@@ -275,7 +278,7 @@
                   <includes><include>**</include></includes>
                   <!-- It has a class for each mix of options. We use only bounds, listeners and weak keys. -->
                   <excludes>
-                    <exclude>%regex[.*/cache/(?![SWPF]SL?(M[SW])?\.class)[A-Z]+\.class]</exclude>
+                    <exclude>%regex[.*/cache/(?![SWPF]SL?(M[SW])?[.]class)[A-Z]+[.]class]</exclude>
                   </excludes>
                 </filter>
               </filters>
@@ -309,7 +312,10 @@
               <filters combine.children="append">
                 <filter>
                   <artifact>io.hydrion:hydrion-server</artifact>
-                  <includes><include>${console}</include></includes>
+                  <includes>
+                    <include>${console}</include>
+                    <include>${messages}</include>
+                  </includes>
                 </filter>
               </filters>
             </configuration>
