@@ -28,7 +28,8 @@ class ReferenceTest {
 
   /** Redis has these as modules, which its list of commands lacks. */
   private static final Set<String> MODULES =
-      Set.of("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search", "timeseries");
+      Set.of(
+          "json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search", "timeseries");
 
   private static CommandPages commands;
 

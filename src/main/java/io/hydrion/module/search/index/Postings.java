@@ -140,7 +140,11 @@ public final class Postings {
 
     /** Adds the current posting of another list, under a new number. */
     void copyPosting(int ofDocument, Postings from) {
-      add(ofDocument, from.bytes, from.occurrencesStart, from.occurrencesEnd - from.occurrencesStart);
+      add(
+          ofDocument,
+          from.bytes,
+          from.occurrencesStart,
+          from.occurrencesEnd - from.occurrencesStart);
     }
 
     private void add(int next, byte[] from, int offset, int length) {

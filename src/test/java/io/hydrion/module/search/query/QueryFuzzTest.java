@@ -30,8 +30,8 @@ class QueryFuzzTest {
           List.of(
               List.of(
                   ("FT.CREATE i ON JSON SCHEMA $.t AS t TEXT INDEXMISSING INDEXEMPTY $.g AS g TAG"
-                       + " $.n AS n NUMERIC $.p AS p GEO $.v AS v VECTOR HNSW 6 TYPE INT8 DIM 2"
-                       + " DISTANCE_METRIC L2")
+                          + " $.n AS n NUMERIC $.p AS p GEO $.v AS v VECTOR HNSW 6 TYPE INT8 DIM 2"
+                          + " DISTANCE_METRIC L2")
                       .split(" "))));
 
   private static final List<String> QUERIES =
