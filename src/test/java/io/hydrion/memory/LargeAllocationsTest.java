@@ -128,6 +128,16 @@ class LargeAllocationsTest extends CommandTest {
   }
 
   @Test
+  void search_asksTheHeap() throws IOException {
+    String uses =
+        """
+        FT.CREATE i SCHEMA t TEXT n NUMERIC; HSET h t word n 1 other @; FT.SEARCH i word; FT.MGET i h
+        FT.AGGREGATE i * LOAD *; FT.AGGREGATE i * LOAD 1 other; DEBUG RELOAD; FT.DROPINDEX i DD
+        """;
+    assertThatAllAsk(directory, () -> commands(uses).forEach(this::succeed));
+  }
+
+  @Test
   void timeSeries_askTheHeap() throws IOException {
     String uses =
         """
