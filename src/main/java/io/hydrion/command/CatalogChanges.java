@@ -14,11 +14,16 @@ import io.hydrion.protocol.spec.CommandTrait;
 import io.hydrion.store.catalog.Catalog;
 import io.hydrion.store.catalog.CatalogEntry;
 import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** How commands change the {@link Catalog}, of a single server or of a cluster. Thread-safe. */
+/**
+ * How commands change the definitions of a single server or of a cluster: the {@link Catalog}, and
+ * the stores. Thread-safe.
+ */
 public final class CatalogChanges {
   private final boolean isClustered;
   private final Supplier<@Nullable Cluster> cluster;
@@ -34,8 +39,9 @@ public final class CatalogChanges {
   }
 
   /**
-   * The flags for the row of such a command, which also needs {@link CommandTrait#USES_DATABASE}
-   * and the ACL category write. In a cluster it changes the topology, which a replica may do too.
+   * The flags for the row of such a command, which also needs the ACL category write; and for the
+   * catalog, {@link CommandTrait#USES_DATABASE}. In a cluster it changes the topology, which a
+   * replica may do too.
    */
   public int flags() {
     return (isClustered ? CommandFlags.MAY_REPLICATE : CommandFlags.WRITE)
@@ -51,7 +57,7 @@ public final class CatalogChanges {
    *     times, after the request has ended
    */
   public void apply(Request request, RespWriter out, UnaryOperator<List<CatalogEntry>> plan) {
-    if (!isClustered || request.isReplaying()) {
+    if (!isForCluster(request)) {
       Catalog catalog = request.keyspace().catalog();
       List<CatalogEntry> next = plan.apply(catalog.entries());
       request.worker().keyChanges().deliver();
@@ -59,20 +65,48 @@ public final class CatalogChanges {
       request.logAsSent();
       request.countChanges(1);
       out.ok();
-    } else if (!request.mayBlock()) {
-      throw new CommandError("ERR the indexes of a cluster cannot be changed in a transaction");
     } else {
-      Offload.replyOk(request, out, () -> share(plan));
+      inCluster(
+          request,
+          out,
+          "indexes",
+          nodes -> {
+            nodes.catalog().change(plan);
+            return RespWriter::ok;
+          });
     }
   }
 
-  private @Nullable String share(UnaryOperator<List<CatalogEntry>> plan) {
-    try {
-      requireNonNull(cluster.get()).catalog().change(plan);
-    } catch (CommandError e) {
-      return e.getMessage();
+  /** Whether the cluster decides on a change, so that it has to be made {@link #inCluster}. */
+  public boolean isForCluster(Request request) {
+    return isClustered && !request.isReplaying();
+  }
+
+  /**
+   * Makes a change while its client waits, and replies once all nodes that answer have it.
+   *
+   * @param what is changed, in the plural, for an error
+   * @param change returns its reply, or fails with a {@link CommandError}
+   */
+  public void inCluster(
+      Request request,
+      RespWriter out,
+      String what,
+      Function<Cluster, Consumer<RespWriter>> change) {
+    if (!request.mayBlock()) {
+      throw new CommandError(
+          "ERR the " + what + " of a cluster cannot be changed in a transaction");
     }
-    requireNonNull(migrations.get()).spreadDefinitions();
-    return null;
+    Offload.run(request, out, () -> share(change), Consumer::accept);
+  }
+
+  private Consumer<RespWriter> share(Function<Cluster, Consumer<RespWriter>> change) {
+    try {
+      Consumer<RespWriter> reply = change.apply(requireNonNull(cluster.get()));
+      requireNonNull(migrations.get()).spreadDefinitions();
+      return reply;
+    } catch (CommandError e) {
+      return out -> out.error(e.getMessage());
+    }
   }
 }

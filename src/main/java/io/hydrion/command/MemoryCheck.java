@@ -58,6 +58,15 @@ public final class MemoryCheck {
     }
   }
 
+  /** Checks that an object may grow to so many bytes, of which some are yet to be allocated. */
+  public static void forGrowth(Request request, long totalBytes, long newBytes) {
+    if (totalBytes > valueBytesMax(request)) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    }
+    forStore(request, totalBytes);
+    forValue(request, newBytes);
+  }
+
   /** The most that one value may take. A larger one would evict all keys, and then itself. */
   public static long valueBytesMax(Request request) {
     return request.isReplaying() || request.session().isPrimary()

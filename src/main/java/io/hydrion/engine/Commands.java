@@ -144,8 +144,7 @@ public final class Commands {
             new PubSubCommands(engine.context.pubSub(), engine::cluster).table(),
             new TransactionCommands(engine.transactions).table(),
             new ServerCommands(engine.persistence.rdbSaver()).table(),
-            new StoreCommands(engine.context.settings(), engine::cluster, engine::migrations)
-                .table(),
+            new StoreCommands(engine.catalogChanges()).table(),
             new ShutdownCommands(engine.shutdown, engine.scripts).table(),
             new ScriptCommands(engine.scripts).table(),
             new FunctionCommands(engine.scripts).table(),

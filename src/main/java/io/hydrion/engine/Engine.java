@@ -24,6 +24,7 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.command.info.InfoSources;
 import io.hydrion.command.info.MetricHistory;
 import io.hydrion.command.server.DiskPurge;
@@ -467,6 +468,10 @@ public final class Engine implements AutoCloseable {
   @Nullable SharedState shared() {
     Cluster joined = cluster;
     return joined == null ? null : joined.shared();
+  }
+
+  CatalogChanges catalogChanges() {
+    return new CatalogChanges(context.settings(), this::cluster, this::migrations);
   }
 
   /** The slot migrations to and from this server; null outside a cluster. */

@@ -94,7 +94,7 @@ final class LoadedModules implements ModuleContext {
 
   @Override
   public CatalogChanges catalogChanges() {
-    return new CatalogChanges(server().settings(), engine::cluster, engine::migrations);
+    return engine.catalogChanges();
   }
 
   @Override

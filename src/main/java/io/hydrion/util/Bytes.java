@@ -300,4 +300,13 @@ public final class Bytes {
     }
     return text;
   }
+
+  /** A text in lower case; its characters are bytes, of which only ASCII letters have a case. */
+  public static String lower(String text) {
+    byte[] bytes = of(text);
+    for (int i = 0; i < bytes.length; i++) {
+      bytes[i] = (byte) lower(bytes[i]);
+    }
+    return string(bytes);
+  }
 }

@@ -42,4 +42,13 @@ public final class Varint {
       }
     }
   }
+
+  /** Maps numbers near 0, of either sign, to small unsigned ones. */
+  public static long zigzag(long n) {
+    return n << 1 ^ n >> 63;
+  }
+
+  public static long unzigzag(long n) {
+    return n >>> 1 ^ -(n & 1);
+  }
 }

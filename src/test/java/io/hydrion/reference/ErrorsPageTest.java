@@ -37,17 +37,30 @@ class ErrorsPageTest {
   private static final Set<String> NO_CODES =
       Set.of(
           "ALL",
+          "ALTER",
+          "DIALECT",
           "DURATION",
+          "EXPLAINSCORE",
+          "FLAT",
           "FUNCTION",
+          "GEOSHAPE",
           "HNSW",
           "HTTP",
           "LATENCY",
+          "LIMIT",
+          "LOAD",
           "METRICS",
+          "MISSING",
+          "PHONETIC",
           "REPL",
           "RESP",
           "SCRIPT",
+          "SEARCH",
           "SLOWLOG",
-          "STORE");
+          "STORE",
+          "TEMPORARY",
+          "TEXT",
+          "VSIM");
 
   private static String page;
   private static Map<String, String> sources;
@@ -81,7 +94,6 @@ class ErrorsPageTest {
     Set<String> known = new HashSet<>(NO_CODES);
     known.addAll(listed().map(error -> error.split(" ", 2)[0]).collect(toSet()));
     found.keySet().removeAll(known);
-    found.values().removeIf(name -> name.contains(".search.")); // as in Redis, they have no codes
     assertThat(found).as("codes that belong into %s, or else into NO_CODES", PAGE).isEmpty();
   }
 

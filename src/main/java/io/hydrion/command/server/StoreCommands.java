@@ -1,19 +1,13 @@
 package io.hydrion.command.server;
 
-import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 import static io.hydrion.protocol.spec.CommandFlags.ADMIN;
-import static io.hydrion.protocol.spec.CommandFlags.ALL_SHARDS;
-import static io.hydrion.protocol.spec.CommandFlags.MAY_REPLICATE;
 import static io.hydrion.protocol.spec.CommandFlags.NOSCRIPT;
 import static io.hydrion.protocol.spec.CommandFlags.STALE;
-import static io.hydrion.protocol.spec.CommandFlags.WRITE;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ClusterStores;
-import io.hydrion.cluster.migration.SlotMigrations;
-import io.hydrion.config.Settings;
+import io.hydrion.command.CatalogChanges;
 import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.config.value.StoreOptions;
 import io.hydrion.execution.Authorization;
@@ -40,7 +34,6 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /** STORE.*: databases with a name and settings of their own. */
 public final class StoreCommands {
@@ -51,23 +44,15 @@ public final class StoreCommands {
   private static final int WORDS_MAX = 32;
   private static final int WORD_LENGTH_MAX = 1024;
 
-  private final boolean isClustered;
-  private final Supplier<@Nullable Cluster> cluster;
-  private final Supplier<@Nullable SlotMigrations> migrations;
+  private final CatalogChanges definitions;
 
-  public StoreCommands(
-      Settings settings,
-      Supplier<@Nullable Cluster> cluster,
-      Supplier<@Nullable SlotMigrations> migrations) {
-    isClustered = settings.get(CLUSTER_ENABLED);
-    this.cluster = cluster;
-    this.migrations = migrations;
+  public StoreCommands(CatalogChanges definitions) {
+    this.definitions = definitions;
   }
 
   /** The rows of the family. */
   public List<CommandDefinition> table() {
-    // In a cluster they change the topology, which a replica may do too.
-    int changes = (isClustered ? MAY_REPLICATE : WRITE) | ADMIN | NOSCRIPT | ALL_SHARDS;
+    int changes = definitions.flags() | ADMIN | NOSCRIPT;
     return List.of(
         row("STORE.CREATE", -2, "server", "1.0.0", changes, "name [NUMBER database]" + OPTIONS)
             .acl("write")
@@ -138,29 +123,11 @@ public final class StoreCommands {
     };
   }
 
-  /** Whether the cluster decides on a change. Its primaries log what has been decided. */
-  private boolean isForCluster(Request request) {
-    return isClustered && !request.isReplaying();
-  }
-
-  /** Changes the stores of all nodes; the change returns its reply. */
-  private void inCluster(Request request, Function<ClusterStores, Consumer<RespWriter>> change) {
-    if (!request.mayBlock()) {
-      throw new CommandError("ERR the stores of a cluster cannot be changed in a transaction");
-    }
-    AtomicReference<Consumer<RespWriter>> reply = new AtomicReference<>();
-    request
-        .suspension()
-        .await(
-            () -> {
-              try {
-                reply.set(checked(() -> change.apply(requireNonNull(cluster.get()).stores())));
-                requireNonNull(migrations.get()).spreadDefinitions();
-              } catch (CommandError e) {
-                reply.set(out -> out.error(e.getMessage()));
-              }
-            },
-            (then, out) -> requireNonNull(reply.get()).accept(out));
+  /** Changes the stores of all nodes; the change returns its reply. Its primaries log it. */
+  private void inCluster(
+      Request request, RespWriter out, Function<ClusterStores, Consumer<RespWriter>> change) {
+    definitions.inCluster(
+        request, out, "stores", cluster -> checked(() -> change.apply(cluster.stores())));
   }
 
   private static List<String> words(Request request, int from) {
@@ -187,9 +154,10 @@ public final class StoreCommands {
 
   private void create(Request request, RespWriter out) {
     StoreDefinition wanted = checked(() -> StoreDefinition.of(words(request, 1)));
-    if (isForCluster(request)) {
+    if (definitions.isForCluster(request)) {
       inCluster(
           request,
+          out,
           stores -> {
             int number = stores.create(wanted);
             return reply -> reply.integer(number);
@@ -207,11 +175,12 @@ public final class StoreCommands {
   }
 
   private void alter(Request request, RespWriter out) {
-    if (isForCluster(request)) {
+    if (definitions.isForCluster(request)) {
       String name = request.text(1, WORD_LENGTH_MAX);
       List<String> options = words(request, 2);
       inCluster(
           request,
+          out,
           stores -> {
             stores.alter(name, options);
             return RespWriter::ok;
@@ -227,10 +196,11 @@ public final class StoreCommands {
   }
 
   private void drop(Request request, RespWriter out) {
-    if (isForCluster(request)) {
+    if (definitions.isForCluster(request)) {
       String name = request.text(1, WORD_LENGTH_MAX);
       inCluster(
           request,
+          out,
           stores -> {
             stores.drop(name);
             return RespWriter::ok;

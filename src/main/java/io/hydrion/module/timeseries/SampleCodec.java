@@ -1,5 +1,7 @@
 package io.hydrion.module.timeseries;
 
+import io.hydrion.util.Varint;
+
 /** Writes samples to a {@link SampleChunk} one at a time, and reads them back bit for bit. */
 final class SampleCodec {
   /*
@@ -110,10 +112,10 @@ final class SampleCodec {
       chooseScale(next);
       writeTime(nextTime - time);
       long nextInteger = toInteger(next, scale);
-      valueLength = writeNumber(zigzag(nextInteger - integer), valueLength);
+      valueLength = writeNumber(Varint.zigzag(nextInteger - integer), valueLength);
       integer = nextInteger;
       if (hasCorrections && scale != RAW) {
-        writeCode(zigzag(correction(next, scale)), 0);
+        writeCode(Varint.zigzag(correction(next, scale)), 0);
       }
     } else {
       bits.write(nextTime, Long.SIZE);
@@ -159,7 +161,7 @@ final class SampleCodec {
   }
 
   private void writeTime(long nextInterval) {
-    long change = zigzag(nextInterval - interval);
+    long change = Varint.zigzag(nextInterval - interval);
     if (change >>> 62 != 0) {
       timeLength = writeNumber(LARGE_CHANGE, timeLength);
       bits.write(change, Long.SIZE);
@@ -206,13 +208,14 @@ final class SampleCodec {
     }
     timeLength = adapt(timeLength, symbol);
     if (symbol != SAME_INTERVAL) {
-      interval += unzigzag(symbol == LARGE_CHANGE ? in.read(Long.SIZE) : symbol - CHANGE_OFFSET);
+      interval +=
+          Varint.unzigzag(symbol == LARGE_CHANGE ? in.read(Long.SIZE) : symbol - CHANGE_OFFSET);
     }
     time += interval;
     long difference = readCode(in, order(valueLength));
     valueLength = adapt(valueLength, difference);
-    integer += unzigzag(difference);
-    long correction = hasCorrections && scale != RAW ? unzigzag(readCode(in, 0)) : 0;
+    integer += Varint.unzigzag(difference);
+    long correction = hasCorrections && scale != RAW ? Varint.unzigzag(readCode(in, 0)) : 0;
     value = Double.longBitsToDouble(toBits(integer, scale) + correction);
   }
 
@@ -258,13 +261,5 @@ final class SampleCodec {
 
   private static int length(long number) {
     return Long.SIZE - Long.numberOfLeadingZeros(number);
-  }
-
-  private static long zigzag(long number) {
-    return (number << 1) ^ (number >> 63);
-  }
-
-  private static long unzigzag(long number) {
-    return (number >>> 1) ^ -(number & 1);
   }
 }

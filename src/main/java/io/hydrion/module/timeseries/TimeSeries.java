@@ -128,10 +128,8 @@ public final class TimeSeries implements ObjectValue {
       return Outcome.TOO_OLD;
     } else if (policy == DuplicatePolicy.LAST && ignores(time, value)) {
       return Outcome.IGNORED;
-    }
-    boolean isAppended = isEmpty() || time > lastTime();
-    if (!rules.isEmpty()) {
-      return addWithRules(time, value, policy, destinations, isAppended);
+    } else if (!rules.isEmpty()) {
+      return addWithRules(time, value, policy, destinations);
     } else if (!samples.put(time, value, policy)) {
       return Outcome.BLOCKED;
     }
@@ -148,11 +146,8 @@ public final class TimeSeries implements ObjectValue {
   }
 
   private Outcome addWithRules(
-      long time,
-      double value,
-      DuplicatePolicy policy,
-      Destinations destinations,
-      boolean isAppended) {
+      long time, double value, DuplicatePolicy policy, Destinations destinations) {
+    boolean isAppended = isEmpty() || time > lastTime();
     @Nullable TimeSeries[] targets = new TimeSeries[rules.size()];
     for (int i = 0; i < targets.length; i++) {
       if (rules.get(i).writesAt(this, time)) {

@@ -98,7 +98,7 @@ final class GraphWalk {
    * Searches one layer best-first (algorithm 2 of the paper). It passes through nodes that are not
    * accepted, but does not keep them.
    *
-   * @param copiesMax how many further copies of one vector to keep; more would crowd out the rest
+   * @param copiesMax how many further copies of one vector to keep; more would displace the rest
    * @return false if it has stopped for lack of steps
    */
   boolean walk(

@@ -136,7 +136,7 @@ final class Hnsw {
       if (isCovered(other, distance, chosen)) {
         continue;
       }
-      if (nodes.hasRoom(other, layer) || (refusals < m && makeRoom(other, layer, distance))) {
+      if (nodes.hasFreeLink(other, layer) || (refusals < m && pruneLink(other, layer, distance))) {
         nodes.connect(node, other, layer);
         chosen.add(other);
       } else {
@@ -168,8 +168,8 @@ final class Hnsw {
   private boolean tryConnect(int a, int b, int layer) {
     boolean fits =
         a != b
-            && nodes.hasRoom(a, layer)
-            && nodes.hasRoom(b, layer)
+            && nodes.hasFreeLink(a, layer)
+            && nodes.hasFreeLink(b, layer)
             && !nodes.areLinked(a, b, layer);
     if (fits) {
       nodes.connect(a, b, layer);
@@ -181,7 +181,7 @@ final class Hnsw {
    * Drops a link of a full node, for a new one of some length. The first choice is the longest side
    * of a triangle, which a walk does not need; the second is any link longer than the new one.
    */
-  private boolean makeRoom(int node, int layer, float newLength) {
+  private boolean pruneLink(int node, int layer, float newLength) {
     int[] links = nodes.links(node, layer);
     long[] byLength = new long[links.length];
     Arrays.setAll(byLength, i -> Candidates.of(distance(node, links[i]), links[i]));
@@ -249,7 +249,8 @@ final class Hnsw {
     for (int i = 0; ; i++) { // it ends: without a cycle there is a leaf
       int node = reached.getInt(i);
       int[] links = nodes.links(node, layer);
-      int free = nodes.hasRoom(node, layer) ? node : first(links, n -> nodes.hasRoom(n, layer));
+      int free =
+          nodes.hasFreeLink(node, layer) ? node : first(links, n -> nodes.hasFreeLink(n, layer));
       if (free != NONE) {
         return free;
       }

@@ -297,7 +297,7 @@ final class NodeTable implements NodeReader {
   }
 
   /** Whether a node can take another link. Upper layers have half as many as layer 0. */
-  boolean hasRoom(int slot, int layer) {
+  boolean hasFreeLink(int slot, int layer) {
     return degree(slot, layer) < (layer == 0 ? linksMax : linksMax / 2);
   }
 
@@ -307,7 +307,7 @@ final class NodeTable implements NodeReader {
 
   /** Links two nodes that have room, and are not linked yet. */
   synchronized void connect(int a, int b, int layer) {
-    assert a != b && hasRoom(a, layer) && hasRoom(b, layer) && !areLinked(a, b, layer);
+    assert a != b && hasFreeLink(a, layer) && hasFreeLink(b, layer) && !areLinked(a, b, layer);
     setLinks(a, layer, with(links(a, layer), b));
     setLinks(b, layer, with(links(b, layer), a));
   }

@@ -86,10 +86,6 @@ public final class VectorIndex {
     return new VectorIndex(space, Hnsw.linksMax(m), efConstruction);
   }
 
-  public VectorSpace space() {
-    return space;
-  }
-
   /** How many vectors it has. */
   public int size() {
     synchronized (nodes) {
@@ -111,7 +107,7 @@ public final class VectorIndex {
    *
    * @param identity a hash of the key and the vector that is the same in every process. It decides
    *     the node's level, and finds the node in a saved graph.
-   * @param vector made by the index's {@link #space}; the index keeps this array
+   * @param vector made by the index's space; the index keeps this array
    */
   public void add(long label, long identity, byte[] vector) {
     synchronized (nodes) {
@@ -180,7 +176,7 @@ public final class VectorIndex {
 
   /**
    * Frees one removed vector, or else links one new one; that usually takes 0.1 to 1 ms. Any thread
-   * may call it, also a writer that assists; they take turns.
+   * may call it, also a writer that assists; the calls are serialized.
    *
    * @return false if there was nothing to do
    */

@@ -31,11 +31,6 @@ public record VectorSpace(VectorType type, int dimensions, VectorMetric metric) 
     return type.bytes(dimensions);
   }
 
-  /** The heap that a vector takes, in bytes. */
-  public long vectorBytes() {
-    return NodePage.arrayBytes(blobBytes() + TRAILER);
-  }
-
   /**
    * The vector in a client's blob, from the buffer's position to its limit, which stay as they are.
    *

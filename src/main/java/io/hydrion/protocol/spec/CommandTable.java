@@ -39,7 +39,7 @@ public final class CommandTable {
    */
   public void define(Collection<CommandSpec> commands, Map<String, String> renamed) {
     for (CommandSpec command : commands) {
-      String name = lower(renamed.getOrDefault(command.name(), command.name()));
+      String name = Bytes.lower(renamed.getOrDefault(command.name(), command.name()));
       if (!name.equals(command.name())) {
         renamedByName.put(command.name(), command);
       }
@@ -69,15 +69,6 @@ public final class CommandTable {
 
   public List<ModuleInfo> modules() {
     return modules;
-  }
-
-  /** A name in lower case; its characters are bytes, of which only ASCII letters have a case. */
-  private static String lower(String name) {
-    byte[] bytes = Bytes.of(name);
-    for (int i = 0; i < bytes.length; i++) {
-      bytes[i] = (byte) Bytes.lower(bytes[i]);
-    }
-    return Bytes.string(bytes);
   }
 
   private void add(CommandSpec command) {

@@ -82,14 +82,6 @@ final class StreamBlock {
     }
   }
 
-  static long zigzag(long n) {
-    return n << 1 ^ n >> 63;
-  }
-
-  static long unzigzag(long n) {
-    return n >>> 1 ^ -(n & 1);
-  }
-
   // ---- sizes
 
   static int liveCount(ByteBuffer a, int at) {
@@ -159,7 +151,7 @@ final class StreamBlock {
   /** The number of bytes between an entry's length and its trailer. */
   static long bodyBytes(
       ByteRanges from, int first, int words, boolean same, long msDelta, long seqDelta) {
-    long n = wideSize(msDelta) + wideSize(zigzag(seqDelta));
+    long n = wideSize(msDelta) + wideSize(Varint.zigzag(seqDelta));
     if (!same) {
       n += Varint.size(words / 2);
     }
@@ -218,7 +210,7 @@ final class StreamBlock {
     Buffers.put(a, start, (byte) (same ? SAME_FIELDS : 0));
     int place = Varint.put(a, start + 1, body);
     place = putWide(a, place, msDelta);
-    place = putWide(a, place, zigzag(seqDelta));
+    place = putWide(a, place, Varint.zigzag(seqDelta));
     int listpack = ListpackSize.integer(same ? SAME_FIELDS : 0) + ListpackSize.integer(msDelta);
     listpack += ListpackSize.integer(seqDelta);
     int elements = words / 2 + 3;

@@ -16,6 +16,7 @@ import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.index.IdTree;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
+import io.hydrion.util.Varint;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 
@@ -411,7 +412,7 @@ public final class StreamBlocks {
     int place = idAt(a, entry);
     int seqAt = place + StreamBlock.wideSize(StreamBlock.getWide(a, place));
     return Buffers.getLong(a, block + StreamBlock.SEQ)
-        + StreamBlock.unzigzag(StreamBlock.getWide(a, seqAt));
+        + Varint.unzigzag(StreamBlock.getWide(a, seqAt));
   }
 
   // ---- Redis's memory layout

@@ -174,7 +174,7 @@ public final class StreamCursor {
     long seqDelta = StreamBlock.getWide(chunk, at);
     body = at + StreamBlock.wideSize(seqDelta);
     ms = Buffers.getLong(chunk, base + StreamBlock.MS) + msDelta;
-    seq = Buffers.getLong(chunk, base + StreamBlock.SEQ) + StreamBlock.unzigzag(seqDelta);
+    seq = Buffers.getLong(chunk, base + StreamBlock.SEQ) + Varint.unzigzag(seqDelta);
   }
 
   /** Finds the entry with an ID. */

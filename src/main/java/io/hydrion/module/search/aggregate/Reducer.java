@@ -62,15 +62,7 @@ record Reducer(String name, List<String> properties, Factory factory) {
       return new Reducer(in.next("AS"), properties, factory);
     }
     String name = function + words.stream().map(StepArguments::property).collect(joining(","));
-    return new Reducer("__generated_alias" + lowerAscii(name), properties, factory);
-  }
-
-  private static String lowerAscii(String text) {
-    char[] chars = text.toCharArray();
-    for (int i = 0; i < chars.length; i++) {
-      chars[i] = (char) Bytes.lower(chars[i]);
-    }
-    return new String(chars);
+    return new Reducer("__generated_alias" + Bytes.lower(name), properties, factory);
   }
 
   private static Factory parseFunction(String function, StepArguments in, List<String> properties) {

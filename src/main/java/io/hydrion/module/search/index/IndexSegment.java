@@ -19,7 +19,6 @@ public final class IndexSegment {
   private final @Nullable ByteColumn[] sortKeys;
 
   private final IndexSize size;
-  private final long bytes;
   private final long weight;
 
   /** For each document, how many were deleted up to and with it; 0 while it lives. */
@@ -68,7 +67,6 @@ public final class IndexSegment {
             documents.keyBytes(),
             columnBytes,
             0);
-    bytes = size.total();
   }
 
   public DocumentTable documents() {
@@ -150,7 +148,7 @@ public final class IndexSegment {
 
   /** About how many of its bytes a merge would keep. */
   long liveBytes() {
-    return deletions == 0 ? bytes : (long) ((double) liveWeight / weight * bytes);
+    return deletions == 0 ? size.total() : (long) ((double) liveWeight / weight * size.total());
   }
 
   /** The segment as it is now. */

@@ -21,7 +21,7 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The documents of one index. Thread-safe, if the callers take turns for each key.
+ * The documents of one index. Thread-safe, if the updates of each key are serialized.
  *
  * <p>A write is seen by every snapshot that is taken after it. It does a little merging itself, and
  * leaves the rest to whoever calls {@link #merge} and {@link #link}. When that falls behind,
@@ -126,7 +126,7 @@ public final class SearchIndex {
    * Makes the index agree with a key. A document with a value that does not fit is left out.
    *
    * @param content null if the key is gone, or has another type
-   * @throws NoMemoryException when the heap has no room; the index is then out of date
+   * @throws NoMemoryException when the heap is full; the index is then out of date
    */
   public void update(byte[] key, @Nullable DocumentContent content) {
     Schema current = schema;
@@ -366,7 +366,7 @@ public final class SearchIndex {
    * Does one merge, which may take a second, and needs as much memory as its result.
    *
    * @param isIdle whether to merge even for a small gain
-   * @return false if none is due, or the heap has no room for it
+   * @return false if none is due, or the heap is too full for it
    */
   public boolean merge(boolean isIdle) {
     synchronized (this) {

@@ -327,11 +327,12 @@ public final class DocumentAnalysis {
       Datum value = all.get(i);
       if (field.type() == Type.GEO) {
         column[i] = (double) place(field, text(field, value));
-      } else if (!value.isNumeric()
-          || (definition.options().isJson() && value instanceof Datum.Text)) {
-        throw invalid(field, "it is not a number");
       } else {
         column[i] = value.toNumber() + 0.0; // -0 is 0
+        if (Double.isNaN(column[i])
+            || (definition.options().isJson() && value instanceof Datum.Text)) {
+          throw invalid(field, "it is not a number");
+        }
       }
     }
     numbers[field.column()] = column;

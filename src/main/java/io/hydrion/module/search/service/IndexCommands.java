@@ -214,7 +214,7 @@ public final class IndexCommands {
   private void scan(Request request, LiveIndex live, long workMax) {
     for (long work = 0;
         work < workMax
-            && IndexUpkeep.hasRoom(context.server())
+            && IndexUpkeep.mayGrow(context.server())
             && live.scan() instanceof IndexScan scan
             && scan.nextShard() instanceof Shard shard; ) {
       work += scan.step(shard, request.now());

@@ -24,7 +24,7 @@ final class IndexUpkeep {
   private static final long BUSY_PAUSE_NANOS = 5_000_000;
   private static final long SECOND_NANOS = 1_000_000_000;
 
-  /** How long a build waits for eviction to make room. */
+  /** How long a build waits for eviction. */
   private static final long STARVED_NANOS_MAX = SECOND_NANOS;
 
   /** About how long a thread that waits for a shard's lock needs to wake up and take it. */
@@ -139,7 +139,7 @@ final class IndexUpkeep {
   private boolean build(LiveIndex live, IndexScan scan, long beganNanos) {
     LiveIndex.Upkeep state = live.upkeep;
     while (scan.nextShard() instanceof Shard shard && System.nanoTime() - beganNanos < TURN_NANOS) {
-      if (!hasRoom(server)) {
+      if (!mayGrow(server)) {
         state.starvedNanos = state.starvedNanos == 0 ? beganNanos : state.starvedNanos;
         if (beganNanos - state.starvedNanos > STARVED_NANOS_MAX) {
           throw NoMemoryException.forData(live.index().size().total());
@@ -162,7 +162,7 @@ final class IndexUpkeep {
    * can start again with its indexes. Where no keys are evicted, as on a replica, only the machine
    * sets a limit.
    */
-  static boolean hasRoom(ServerContext server) {
+  static boolean mayGrow(ServerContext server) {
     MemoryBudget budget = server.budget();
     return budget.machineExcess() <= budget.capacity() / 32
         && (!server.flags().expiresKeys() || budget.data() - budget.limit() <= budget.limit() / 8);

@@ -257,7 +257,7 @@ final class QueryCall implements AutoCloseable {
         throw Restart.inBackground();
       } else if (place == Place.BACKGROUND) {
         LockSupport.parkNanos(WAIT_NANOS);
-      } else if (!IndexUpkeep.hasRoom(server)) {
+      } else if (!IndexUpkeep.mayGrow(server)) {
         throw NoMemoryException.forData(0);
       } else if (scan.nextShard() instanceof Shard shard) {
         underLock(shard.firstSlot(), locked -> scan.step(locked, now));

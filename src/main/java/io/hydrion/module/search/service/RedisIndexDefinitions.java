@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -23,9 +22,6 @@ import java.util.TreeMap;
  */
 public final class RedisIndexDefinitions {
   private static final String INDEXES = "ft_index0";
-
-  /** The types of the module's aux data: indexes, and the dictionaries of spell checking. */
-  public static final Set<String> AUX_TYPES = Set.of(INDEXES, "scdtype00");
 
   private static final int VERSION_MIN = 21;
   private static final int VERSION_WITH_COORDINATES = 23;
@@ -88,7 +84,7 @@ public final class RedisIndexDefinitions {
    * @param in the items after the marker that tells when they were written
    * @throws IOException when the version is unknown, or the data is malformed or above 64 MB
    */
-  public static List<List<byte[]>> commands(ModuleInput in) throws IOException {
+  public static List<List<String>> commands(ModuleInput in) throws IOException {
     if (!in.moduleName().equals(INDEXES)) {
       return List.of();
     } else if (in.version() < VERSION_MIN || in.version() > VERSION_MAX) {
@@ -101,7 +97,7 @@ public final class RedisIndexDefinitions {
       reader.index();
     }
     check(in.isAtEnd(), "data after the last index");
-    return reader.commands.stream().map(words -> words.stream().map(Bytes::of).toList()).toList();
+    return reader.commands.stream().map(List::copyOf).toList();
   }
 
   private void index() throws IOException {

@@ -12,7 +12,6 @@ import io.hydrion.module.search.suggest.SuggestionDictionary;
 import io.hydrion.store.catalog.CatalogEntry;
 import io.hydrion.store.object.ModuleInput;
 import io.hydrion.store.object.ObjectType;
-import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -63,8 +62,7 @@ public final class SearchModule implements ServerModule {
   @Override
   public List<CatalogEntry> readAux(ModuleInput aux) throws IOException {
     Map<String, List<List<String>>> byIndex = new LinkedHashMap<>();
-    for (List<byte[]> command : RedisIndexDefinitions.commands(aux)) {
-      List<String> words = command.stream().map(Bytes::string).toList();
+    for (List<String> words : RedisIndexDefinitions.commands(aux)) {
       String index = words.get(words.getFirst().equals(IndexCatalog.ALIAS_ADD) ? 2 : 1);
       byIndex.computeIfAbsent(index, name -> new ArrayList<>()).add(words);
     }

@@ -14,7 +14,6 @@ import io.hydrion.module.search.suggest.Suggestion;
 import io.hydrion.module.search.suggest.SuggestionDictionary;
 import io.hydrion.module.search.suggest.SuggestionDictionary.Match;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -93,10 +92,7 @@ public final class SuggestionCommands {
     if (request.length(2) > 0) {
       int payloadLength = payloadAt == 0 ? 0 : request.length(payloadAt);
       long more = Suggestion.heapBytes(request.length(2), payloadLength);
-      require(
-          dictionary.bytes() + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
-      MemoryCheck.forStore(request, dictionary.bytes() + more);
-      MemoryCheck.forValue(request, more);
+      MemoryCheck.forGrowth(request, dictionary.bytes() + more, more);
       byte[] payload = Bytes.EMPTY;
       if (payloadLength > 0) {
         payload = request.memory().allocate(payloadLength);

@@ -41,11 +41,7 @@ public final class TextTokenizer {
     if (encode(decoded).equals(text)) {
       return encode(decoded.toLowerCase(Locale.ROOT));
     }
-    byte[] bytes = Bytes.of(text);
-    for (int i = 0; i < bytes.length; i++) {
-      bytes[i] = (byte) Bytes.lower(bytes[i]);
-    }
-    return Bytes.string(bytes);
+    return Bytes.lower(text);
   }
 
   /** The characters that the bytes of a text stand for. */

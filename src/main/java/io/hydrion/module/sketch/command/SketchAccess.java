@@ -53,11 +53,7 @@ final class SketchAccess {
     }
     return new Quota(
         STEPS_FREE + STEPS_PER_BYTE * request.byteCount(),
-        (bytes, more) -> {
-          require(bytes + more <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
-          MemoryCheck.forStore(request, bytes + more);
-          MemoryCheck.forValue(request, more);
-        });
+        (bytes, more) -> MemoryCheck.forGrowth(request, bytes + more, more));
   }
 
   static void require(boolean holds, String error) {

@@ -21,7 +21,6 @@ import io.hydrion.module.vectorset.VectorSetShape;
 import io.hydrion.module.vectorset.VectorSetValue;
 import io.hydrion.module.vectorset.VectorSetValue.Scored;
 import io.hydrion.protocol.CommandError;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import it.unimi.dsi.fastutil.ints.Int2IntOpenHashMap;
@@ -126,10 +125,8 @@ final class VectorSetCommands {
 
   /** Checks that a set may grow by the command's arguments, and some more bytes. */
   static void requireMemory(Request request, VectorSetValue set, long moreBytes) {
-    long bytes = set.bytes() + request.byteCount();
-    require(bytes <= MemoryCheck.valueBytesMax(request), Errors.OUT_OF_MEMORY);
-    MemoryCheck.forStore(request, bytes);
-    MemoryCheck.forValue(request, request.byteCount() + moreBytes);
+    long added = request.byteCount();
+    MemoryCheck.forGrowth(request, set.bytes() + added, added + moreBytes);
   }
 
   static void bulkOrNil(byte @Nullable [] bytes, RespWriter out) {

@@ -1,6 +1,5 @@
 package io.hydrion.module.search.service;
 
-import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,7 +9,6 @@ import io.hydrion.persistence.rdb.RdbFileSink;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.object.ModuleInput;
-import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
@@ -40,7 +38,7 @@ class RedisIndexDefinitionsTest {
 
   private static List<String> commands(ModuleInput in) throws IOException {
     return RedisIndexDefinitions.commands(in).stream()
-        .map(words -> words.stream().map(Bytes::string).collect(joining(" ")))
+        .map(words -> String.join(" ", words))
         .toList();
   }
 

@@ -1,5 +1,5 @@
 // A time series: its facts, and a chart of a span that ends with its last sample.
-import {call} from './api.js';
+import {call, toMap} from './api.js';
 import {preview} from './bytes.js';
 import {Chart} from './chart.js';
 import {count, dateTime, duration} from './format.js';
@@ -16,8 +16,7 @@ const number = value => (value == null ? '–' : value.toLocaleString('en', {max
 const bucketOf = span => BUCKETS.find(millis => span / millis <= POINTS) ?? Math.ceil(span / POINTS);
 
 async function read(name, span, aggregator, options) {
-  const fields = await call(['TS.INFO', name], options);
-  const info = Object.fromEntries(fields.flatMap((field, at) => (at % 2 ? [] : [[field, fields[at + 1]]])));
+  const info = toMap(await call(['TS.INFO', name], options));
   const last = Number(info.lastTimestamp);
   const from = span === Infinity ? BigInt(info.firstTimestamp) : BigInt(Math.max(0, last - span));
   let samples = await call(['TS.RANGE', name, from, '+', 'COUNT', POINTS + 1], options);
