@@ -340,8 +340,9 @@ public final class DocumentAnalysis {
   }
 
   /** The geohash of a longitude and a latitude, with a comma or a blank between them. */
-  private static long place(IndexField field, String text) {
-    int between = text.indexOf(',') >= 0 ? text.indexOf(',') : text.trim().indexOf(' ');
+  private static long place(IndexField field, String written) {
+    String text = written.trim();
+    int between = text.indexOf(',') >= 0 ? text.indexOf(',') : text.indexOf(' ');
     double longitude = Datum.of(text.substring(0, Math.max(0, between)).trim()).toNumber();
     double latitude = Datum.of(text.substring(between + 1).trim()).toNumber();
     if (Double.isNaN(longitude + latitude) || !GeoHash.isValidPosition(longitude, latitude)) {

@@ -110,6 +110,14 @@ class SearchModelTest extends SearchServers {
   }
 
   @Test
+  void placeWithBlanksAroundIt_isIndexedWhereItIs() {
+    HydrionClient client = start("a").client();
+    check(client, "FT.CREATE idx SCHEMA at GEO", "OK");
+    CommandTest.run(client, "HSET", "k", "at", " 12.5 48.1 ");
+    assertThat(total(client, "idx", "@at:[12.5 48.1 1 km]")).isEqualTo(1);
+  }
+
+  @Test
   void transactionsAndRenames_areSeenWholeOrNotAtAll() throws Exception {
     Hydrion server = start("a", "search-timeout 0");
     HydrionClient client = server.client();
