@@ -18,17 +18,20 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WorkMemory {
   /*
-   * Requests are admitted in the order of their arrival. One may ask again while it holds memory,
-   * for its next argument or command, and so several could wait for each other. They do not: all but
-   * the oldest stop when requests hold a quarter of the memory, or all work holds half. That leaves
-   * the rest to the oldest, and to the copies, replies and log records of those that run. Whatever
-   * else keeps the oldest waiting ends in a timeout.
+   * The oldest request is admitted first, so that none starves. The others follow by size, so that a
+   * small one does not wait until each of a crowd of stalled senders has timed out.
+   *
+   * A request may ask again while it holds memory, for its next argument or command, and so several
+   * could wait for each other. They do not: all but the oldest stop when requests hold a quarter of
+   * the memory, or all work holds half. That leaves the rest to the oldest, and to the copies,
+   * replies and log records of those that run. Whatever else keeps the oldest waiting ends in a
+   * timeout.
    */
 
   /** Smaller requests never wait, and smaller needs of a command are not reserved. */
   public static final int LARGE_BYTES = 64 * 1024;
 
-  /** Requests are refused when none has been admitted for so long. */
+  /** Requests are refused when the oldest waiter has not been admitted for so long. */
   public static final long WAIT_MILLIS_MAX = 15_000;
 
   /** This fraction (one nth) of work-memory is kept for small commands. */
@@ -55,13 +58,20 @@ public final class WorkMemory {
   @GuardedBy("this")
   private final NavigableSet<Admission> waiters = new TreeSet<>(requests.comparator());
 
+  /** The same waiters, the smallest first. */
+  @GuardedBy("this")
+  private final NavigableSet<Admission> waitersBySize =
+      new TreeSet<>(
+          Comparator.<Admission>comparingLong(each -> each.wantedBytes)
+              .thenComparingLong(each -> each.ticket));
+
   @GuardedBy("this")
   private long tickets;
 
   /** What those requests have been granted. */
   private final AtomicLong admitted = new AtomicLong();
 
-  /** When the queue has last moved, by the monotonic clock. */
+  /** When the queue has last moved, by the monotonic clock. Overtaking does not count. */
   @GuardedBy("this")
   private long movedAtMillis;
 
@@ -147,6 +157,17 @@ public final class WorkMemory {
   }
 
   /**
+   * How much the oldest request lacks, if it waits and the queue has not moved for this long;
+   * otherwise 0.
+   */
+  public synchronized long shortfall(long millis) {
+    if (!isOldestWaiting() || clock.monotonicMillis() - movedAtMillis < millis) {
+      return 0;
+    }
+    return Math.max(0, requests.first().wantedBytes - available());
+  }
+
+  /**
    * Admits the requests that fit now, and refuses those that have waited for too long. To be called
    * often, and when much has been released.
    */
@@ -157,15 +178,38 @@ public final class WorkMemory {
   }
 
   private synchronized @Nullable Runnable decideFirst() {
-    Admission first = waiters.isEmpty() ? null : waiters.first();
-    boolean isAdmitted = first != null && tryAdmit(first);
-    boolean isOverdue = clock.monotonicMillis() - movedAtMillis >= WAIT_MILLIS_MAX;
-    if (first == null || !(isAdmitted || isOverdue || first.isBeyond(max()))) {
+    if (waiters.isEmpty()) {
       return null;
     }
-    waiters.remove(first);
+    Admission next = nextToAdmit();
+    if (tryAdmit(next)) {
+      stopWaiting(next);
+      return () -> next.listener.accept(Decision.ADMITTED);
+    }
+    Admission first = waiters.first();
+    if (clock.monotonicMillis() - movedAtMillis >= WAIT_MILLIS_MAX || first.isBeyond(max())) {
+      stopWaiting(first);
+      return () -> first.listener.accept(Decision.REFUSED);
+    }
+    return null;
+  }
+
+  @GuardedBy("this")
+  private boolean isOldestWaiting() {
+    return !waiters.isEmpty() && waiters.first() == requests.first();
+  }
+
+  /** Chooses among the waiters, of which there must be one. */
+  @GuardedBy("this")
+  private Admission nextToAdmit() {
+    return isOldestWaiting() ? waiters.first() : waitersBySize.first();
+  }
+
+  @GuardedBy("this")
+  private void stopWaiting(Admission request) {
+    waiters.remove(request);
+    waitersBySize.remove(request);
     waiting = waiters.size();
-    return () -> first.listener.accept(isAdmitted ? Decision.ADMITTED : Decision.REFUSED);
   }
 
   @GuardedBy("this")
@@ -181,7 +225,9 @@ public final class WorkMemory {
       admitted.addAndGet(wanted);
       request.heldBytes += wanted;
       request.granted.add(request.wantedBytes);
-      movedAtMillis = clock.monotonicMillis();
+      if (request == waiters.first()) {
+        movedAtMillis = clock.monotonicMillis();
+      }
     }
     return fits;
   }
@@ -220,7 +266,10 @@ public final class WorkMemory {
       return granted;
     }
 
-    /** Asks for more memory for the current request, which keeps its age until it ends. */
+    /**
+     * Asks for more memory for the current request, which keeps its age until it ends. The request
+     * must not be waiting.
+     */
     public Decision request(long bytes) {
       synchronized (WorkMemory.this) {
         if (ticket == 0) {
@@ -228,14 +277,15 @@ public final class WorkMemory {
           requests.add(this);
         }
         wantedBytes = bytes;
-        if ((waiters.isEmpty() || ticket < waiters.first().ticket) && tryAdmit(this)) {
-          return Decision.ADMITTED;
-        } else if (isBeyond(max())) {
-          return Decision.REFUSED;
-        } else if (waiters.isEmpty()) {
+        waiters.add(this);
+        waitersBySize.add(this);
+        boolean isAdmitted = nextToAdmit() == this && tryAdmit(this);
+        if (isAdmitted || isBeyond(max())) {
+          stopWaiting(this);
+          return isAdmitted ? Decision.ADMITTED : Decision.REFUSED;
+        } else if (waiters.size() == 1) {
           movedAtMillis = clock.monotonicMillis();
         }
-        waiters.add(this);
         waiting = waiters.size();
         return Decision.WAITING;
       }
@@ -246,8 +296,7 @@ public final class WorkMemory {
       if (ticket != 0) {
         synchronized (WorkMemory.this) {
           requests.remove(this);
-          waiters.remove(this);
-          waiting = waiters.size();
+          stopWaiting(this);
           admitted.addAndGet(-heldBytes);
           heldBytes = 0;
           ticket = 0;

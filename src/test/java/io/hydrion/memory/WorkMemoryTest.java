@@ -107,7 +107,7 @@ class WorkMemoryTest {
   }
 
   @Test
-  void requests_areAdmittedInTheOrderOfTheirArrival() {
+  void oldestRequest_isAdmittedFirst_howeverLargeItIs() {
     Admission first = sender("first");
     Admission large = sender("large");
     assertThat(first.request(30 * MB)).isEqualTo(ADMITTED);
@@ -118,6 +118,32 @@ class WorkMemoryTest {
     large.end();
     assertThat(decisions).containsExactly("large ADMITTED", "small ADMITTED");
     assertThat(work.waiting()).isZero();
+  }
+
+  @Test
+  void smallRequest_overtakesACrowdOfLargerOnes_exceptForTheOldest() {
+    Admission first = sender("first");
+    assertThat(first.request(17 * MB)).isEqualTo(ADMITTED);
+    for (int i = 0; i < 100; i++) {
+      assertThat(sender("crowd " + i).request(10 * MB)).isEqualTo(WAITING);
+    }
+    assertThat(sender("small").request(MB)).isEqualTo(WAITING);
+
+    first.end();
+
+    assertThat(decisions).containsExactly("crowd 0 ADMITTED", "small ADMITTED");
+    assertThat(sender("later").request(MB)).isEqualTo(ADMITTED);
+  }
+
+  @Test
+  void requestThatIsOvertaken_stillTimesOut() {
+    assertThat(sender("slow").request(MB)).isEqualTo(ADMITTED);
+    assertThat(sender("large").request(30 * MB)).isEqualTo(WAITING);
+    clock.advanceMillis(WorkMemory.WAIT_MILLIS_MAX - 1);
+    assertThat(sender("small").request(MB)).isEqualTo(ADMITTED);
+    clock.advanceMillis(1);
+    work.admitWaiting();
+    assertThat(decisions).containsExactly("large REFUSED");
   }
 
   @Test

@@ -171,14 +171,18 @@ public final class ClientMemory {
     }
   }
 
+  /** What clients may keep besides the requests that have been admitted, whoever has the rest. */
+  private long share() {
+    return work.limit() / 3;
+  }
+
   /**
-   * How much clients have to give up. Besides the requests that have been admitted, they may keep a
-   * third of work-memory, whoever has the rest.
+   * How much clients have to give up.
    *
    * @param retainedBytes what deleted values take that their replies refer to
    */
   private long excess(long retainedBytes) {
-    long beyondShare = total.get() + retainedBytes - work.limit() / 3;
+    long beyondShare = total.get() + retainedBytes - share();
     return beyondShare <= 0
         ? 0
         : Math.min(beyondShare - Math.min(work.admittedBytes(), work.limit() / 2), work.excess());
@@ -202,9 +206,26 @@ public final class ClientMemory {
       holders().forEach(session -> closeIfStalled(session, passed, next));
     }
     progress = next;
+    closeKeepersOfNames(work.shortfall(STALL_MILLIS));
     if (excess(budget.bytes(Part.RETAINED)) > 0) {
       closeLargest();
     }
+  }
+
+  /**
+   * Frees this many bytes for a request, as far as watched keys, subscriptions and other names take
+   * more than the share of clients. Unlike replies, they would stay however long the request
+   * waited.
+   */
+  private void closeKeepersOfNames(long bytes) {
+    if (bytes > 0) {
+      long kept = holders().filter(ClientMemory::isCounted).mapToLong(Session::namesBytes).sum();
+      evict(Math.min(bytes, kept - share()), Session::namesBytes, Session::user);
+    }
+  }
+
+  private static boolean isCounted(Session session) {
+    return session.heldBytes.get() != GONE && session.pendingLogin() == null;
   }
 
   private void closeIfStalled(Session session, long passedMillis, Map<Session, Progress> next) {
@@ -362,7 +383,7 @@ public final class ClientMemory {
     Map<String, Deque<Holder>> groups = new HashMap<>();
     Map<String, Long> sums = new HashMap<>();
     holders()
-        .filter(session -> session.heldBytes.get() != GONE && session.pendingLogin() == null)
+        .filter(ClientMemory::isCounted)
         .map(session -> new Holder(session, size.applyAsLong(session)))
         .filter(holder -> holder.bytes > 0)
         .sorted(Comparator.comparingLong(Holder::bytes).reversed())

@@ -6,9 +6,11 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.memory.Reservation;
 import io.hydrion.memory.WorkMemory;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestSeed;
+import io.hydrion.util.ByteKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -105,6 +107,48 @@ class ClientMemoryTest {
     assertThat(stalled.closed).isTrue();
     assertThat(reading.closed).isFalse();
     admission.end();
+  }
+
+  @Test
+  void clientWhoseNamesHoldUpARequest_isClosed() {
+    limitWork(10 * MB);
+    Client small = keeping(MB);
+    Client large = keeping(6 * MB);
+    pass(2 * ClientMemory.STALL_MILLIS);
+    assertThat(large.closed).as("while nobody waits").isFalse();
+
+    var admission = engine.context().budget().work().admission(Part.CLIENTS, any -> {});
+    assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+    pass(ClientMemory.STALL_MILLIS - 1);
+    assertThat(large.closed).isFalse();
+    pass(1);
+    assertThat(large.closed).isTrue();
+    pass(0);
+    assertThat(small.closed).isFalse();
+    admission.end();
+  }
+
+  @Test
+  void namesWithinTheShareOfClients_stay_whileARequestWaitsForOtherWork() {
+    limitWork(10 * MB);
+    Client client = keeping(3 * MB);
+    WorkMemory work = engine.context().budget().work();
+    var admission = work.admission(Part.CLIENTS, any -> {});
+    try (Reservation query = work.reservation(Part.QUERIES)) {
+      query.grow(4 * MB);
+      assertThat(admission.request(4 * MB)).isEqualTo(WorkMemory.Decision.WAITING);
+      pass(2 * ClientMemory.STALL_MILLIS);
+    }
+    assertThat(client.closed).isFalse();
+    admission.end();
+  }
+
+  /** An idle client that watches a key whose name has this many bytes. */
+  private Client keeping(long bytes) {
+    Client client = new Client(0);
+    client.session.countName(new ByteKey(new byte[(int) bytes]), true);
+    memory.update(client.session);
+    return client;
   }
 
   @Test
