@@ -123,10 +123,12 @@ run_step() {
     printf '\n== the end of target/ci/%s.log\n%s\n\n' "$step" "$(tail -n 400 "$logs/$step.log")"
   fi
   printf '%-6s %-12s %5d s   %s\n' "$verdict" "$step" "$((SECONDS - began))" "$(totals "$step")"
+  after_step "$((SECONDS - began))"
 }
 
 # Runs the steps that are named, or all, up to the first that fails, unless $keep_going is set.
 # Those in $background share the cores with the steps after them.
+# The script defines after_step, which is called with the seconds that $step has taken.
 run_steps() {
   local step steps=("$@")
   [ $# -gt 0 ] || steps=("${all_steps[@]}")
