@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Nightly;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ abstract class FullCacheFixture {
   }
 
   void start(boolean isLaunched, String jvmOptions, String options) throws IOException {
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     List<String> command = new ArrayList<>();
     command.add(ProcessHandle.current().info().command().orElse("java"));
     command.addAll(

@@ -3,7 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.URI;
@@ -122,7 +122,7 @@ class FullCacheReplyTest extends FullCacheFixture {
   }
 
   private void startWithHttp() throws IOException {
-    httpPort = RealRedis.freePort();
+    httpPort = TestPorts.free();
     start(true, CACHE + "--enable-debug-command yes --http-port " + httpPort);
     await()
         .atMost(TIMEOUT)

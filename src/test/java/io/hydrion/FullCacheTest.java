@@ -169,6 +169,8 @@ class FullCacheTest extends FullCacheFixture {
     start(true, "--maxmemory 128mb --maxmemory-policy allkeys-lru");
     client.setrange("a", 80L * MB - 1, "x");
     write(40 * MB, 200_000);
+    // LRU counts in seconds, as in Redis: within one, the string would be as old as the other keys.
+    await().atMost(TIMEOUT).until(() -> client.objectIdletime(key(keys - 1)) > 0);
     assertThatThrownBy(
             () -> {
               for (long length = 81; length <= 128; length++) {

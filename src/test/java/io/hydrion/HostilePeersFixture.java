@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.CodedOutputStream;
 import io.hydrion.cli.Main;
 import io.hydrion.testing.RawHttp2;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
@@ -51,8 +51,8 @@ abstract class HostilePeersFixture {
   }
 
   void start(int heapMb, String... options) throws IOException {
-    port = RealRedis.freePort();
-    httpPort = RealRedis.freePort();
+    port = TestPorts.free();
+    httpPort = TestPorts.free();
     List<String> command = new ArrayList<>();
     command.add(ProcessHandle.current().info().command().orElse("java"));
     command.addAll(words("-Xmx" + heapMb + "m -Xms32m -Xmn16m -XX:+UseG1GC"));

@@ -7,7 +7,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.RawHttp2;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
@@ -24,6 +24,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
@@ -82,7 +83,7 @@ class HostilePeersTest extends HostilePeersFixture {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void tlsHandshakesThatNeverEnd(boolean hasPassword) throws Exception {
-    int tlsPort = RealRedis.freePort();
+    int tlsPort = TestPorts.free();
     List<String> options = new ArrayList<>(words("--http-tls no --auth-timeout 0"));
     new TestAuthority(directory)
         .directives(tlsPort)
@@ -353,6 +354,18 @@ class HostilePeersTest extends HostilePeersFixture {
     }
     await().until(() -> info("connected_clients") == 1);
     assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 %
+  }
+
+  /** If the server waited for each of them to time out in turn, the write would take minutes. */
+  @ParameterizedTest
+  @CsvSource({"256, false", "2048, false", "256, true"})
+  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb, boolean isHttp)
+      throws IOException {
+    start(heapMb, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
+    fill(110);
+    beginWrites(isHttp, 200, 1_000_000, 300_000);
+    await().until(() -> info("clients_waiting_for_memory") > 0);
+    assertThat(client.set("large", "x".repeat(400_000))).isEqualTo("OK");
   }
 
   @ParameterizedTest

@@ -2,14 +2,15 @@ package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.NoMemoryException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawHttp2;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -24,17 +25,41 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * One short case for each known way to end the process by filling its heap. The only assertion is
- * that the server still answers. The nightly load tests check how well it copes.
+ * One short case for each known way to end the process by filling its heap. Each checks that its
+ * attack got as far as the limit that it aims at, and that the server still answers. The nightly
+ * load tests check how well it copes.
  */
 @Integration
 class SurvivalTest extends HostilePeersFixture {
   private static final String LOGIN = "AUTH secret\r\n";
 
-  /** Half of a heap of 128 MB has keys, so that an attack needs little to fill the rest. */
-  private void startHalfFull() throws IOException {
+  private static final String NO_WORK_MEMORY = "-" + NoMemoryException.WORK_ERROR;
+
+  /** Stands for the replies of a client that the server closes for the memory that it holds. */
+  private static final String EVICTED = "evicted";
+
+  /**
+   * @param replies a part of what the commands answer when they get as far as they are meant to
+   */
+  private record Case(Attack commands, String replies) {}
+
+  /**
+   * Fills three quarters of the data's limit. An attack then needs little to fill the heap, but its
+   * first writes are not refused.
+   */
+  private void fillMost() {
+    long limit = info("maxmemory_effective");
+    fill((int) (limit / 4 * 3 / MB));
+    assertThat(info("used_memory_dataset")).isBetween(limit / 10 * 7, limit / 10 * 8);
+  }
+
+  private void startMostlyFull() throws IOException {
     start(128);
-    fill(60);
+    fillMost();
+  }
+
+  private void awaitPositive(String... fields) {
+    await().until(() -> Stream.of(fields).anyMatch(field -> info(field) > 0));
   }
 
   private static String resp(String... words) {
@@ -65,92 +90,117 @@ class SurvivalTest extends HostilePeersFixture {
     };
   }
 
-  private static Named<Attack> once(String name, String commands) {
-    return Named.of(name, send(commands));
+  private static Named<Case> once(String name, String commands, String replies) {
+    return named(name, send(commands), replies);
   }
 
-  private static Stream<Named<Attack>> commands() {
+  private static Named<Case> named(String name, Attack commands, String replies) {
+    return Named.of(name, new Case(commands, replies));
+  }
+
+  private static Stream<Named<Case>> commands() {
     String longText = "x".repeat(MB);
     String endless = " for i = 1, 1e9 do ";
     return Stream.of(
         once(
             "a script that keeps all",
-            script("local t = {}" + endless + "t[i] = ('x'):rep(1e3) .. i end")),
+            script("local t = {}" + endless + "t[i] = ('x'):rep(1e3) .. i end"),
+            "-ERR not enough memory"),
         once(
             "a script whose changes outgrow the log",
-            script("local v = ('x'):rep(1e3)" + endless + "redis.call('set', 'k', v) end")),
+            script("local v = ('x'):rep(1e3)" + endless + "redis.call('set', 'k', v) end"),
+            NO_WORK_MEMORY),
         once(
             "a script that publishes without end",
-            script("local m = ('x'):rep(1e5)" + endless + "redis.call('publish', 'c', m) end")),
+            script("local m = ('x'):rep(1e5)" + endless + "redis.call('publish', 'c', m) end"),
+            NO_WORK_MEMORY),
         once(
             "a long reply to a script",
             resp("SADD", "s", "x".repeat(1000))
-                + script("return #redis.call('srandmember', 's', -400000)")),
+                + script("return #redis.call('srandmember', 's', -400000)"),
+            ":1 " + NO_WORK_MEMORY),
         once(
             "a frame that inflates",
-            resp("CODEC.DECODE", "ZSTD", "(\265/\375\0X" + "\2\0\20x".repeat(3199) + "\3\0\20x")),
+            resp("CODEC.DECODE", "ZSTD", "(\265/\375\0X" + "\2\0\20x".repeat(3199) + "\3\0\20x"),
+            "-OOM the query needs more memory"),
         once(
             "a sort by long weights",
             split("RPUSH l" + " 1".repeat(1000))
                 + resp("SET", "w1", longText)
-                + split("SORT l BY w* ALPHA")),
+                + split("SORT l BY w* ALPHA"),
+            ":1000 +OK " + NO_WORK_MEMORY),
         once(
             "a filter that grows",
             split("BF.RESERVE f 0.01 1000 EXPANSION 32768")
-                + split("BF.MADD f" + repeat(1500, i -> " " + i))),
+                + split("BF.MADD f" + repeat(1500, i -> " " + i)),
+            ":1 -OOM"),
         once(
             "a path with a million matches",
-            split("JSON.SET j $ [" + "1,".repeat(1_000_000) + "1]") + split("JSON.SET j $[*] [7]")),
+            split("JSON.SET j $ [" + "1,".repeat(1_000_000) + "1]") + split("JSON.SET j $[*] [7]"),
+            "+OK +OK +OK +OK"),
         once(
             "a table that decodes to more than the heap",
             split("TABLE.CREATE t SCHEMA 1 id I64")
                 + split("TABLE.LOAD t FORMAT CSV id" + "\n1".repeat(2000))
                 + split("TABLE.ALTER t ADD s TEXT DEFAULT " + "x".repeat(200_000))
-                + split("TABLE.OPTIMIZE t")),
+                + split("TABLE.OPTIMIZE t"),
+            "+OK :2000 +OK +OK +OK"),
         once(
             "a large result in Arrow's format",
             split("TABLE.CREATE t SCHEMA 1 a TEXT")
                 + split("TABLE.INSERT t ROWS 2500" + " a".repeat(2499) + " " + "x".repeat(20_000))
-                + resp("TABLE.SQL", "1", "t", "SELECT x.a FROM t x, t y", "FORMAT", "ARROW")),
+                + resp("TABLE.SQL", "1", "t", "SELECT x.a FROM t x, t y", "FORMAT", "ARROW"),
+            ":2500 -OOM 'work-memory' has too little left for the rows"),
         once(
             "pending entries with a long consumer's name",
             script("for i = 1, 3000 do redis.call('xadd', 's', '*', 'a', 1) end")
                 + split("XGROUP CREATE s g 0")
-                + split("XREADGROUP GROUP g " + "c".repeat(200_000) + " STREAMS s >")),
-        Named.of(
+                + split("XREADGROUP GROUP g " + "c".repeat(200_000) + " STREAMS s >"),
+            "$-1 +OK *1 *2 $1 s *"),
+        named(
             "a string that outgrows the heap",
-            each(12, i -> resp("SETRANGE", "a", "" + i * 10 * MB, "x"))),
-        Named.of(
+            each(12, i -> resp("SETRANGE", "a", "" + i * 10 * MB, "x")),
+            ":1 :10485761"),
+        named(
             "a very long name",
-            each(2, i -> resp("CONFIG", i == 0 ? "GET" : "SET", longText.repeat(20), "1"))),
-        Named.of(
+            each(2, i -> resp("CONFIG", i == 0 ? "GET" : "SET", longText.repeat(20), "1")),
+            NO_WORK_MEMORY + " " + NO_WORK_MEMORY),
+        named(
             "many long names",
-            each(1, _ -> split("DEL" + repeat(48, i -> " " + i + "n".repeat(530_000))))),
-        Named.of(
+            each(1, _ -> split("DEL" + repeat(48, i -> " " + i + "n".repeat(530_000)))),
+            ":0"),
+        named(
             "half a million tiny names",
-            each(1, _ -> split("WATCH" + repeat(500_000, i -> " " + i)))),
-        Named.of("long names that a client keeps", each(80, i -> resp("WATCH", i + longText))),
-        Named.of(
+            each(1, _ -> split("WATCH" + repeat(500_000, i -> " " + i))),
+            EVICTED),
+        named(
+            "long names that a client keeps", each(80, i -> resp("WATCH", i + longText)), EVICTED),
+        named(
             "long client names in the slow log",
-            each(80, i -> resp("CLIENT", "SETNAME", i + longText))),
-        Named.of(
+            each(80, i -> resp("CLIENT", "SETNAME", i + longText)),
+            "+OK ".repeat(82)),
+        named(
             "large scripts",
-            each(80, i -> resp("SCRIPT", "LOAD", "return " + i + " --" + longText))),
-        Named.of(
+            each(400, i -> resp("SCRIPT", "LOAD", "return " + i + " --" + "x".repeat(200_000))),
+            "-OOM loaded scripts take a quarter of the memory"),
+        named(
             "long keys in the log of denials",
             each(
                 80,
                 i ->
                     i == 0
                         ? "ACL SETUSER nobody +get\r\nAUTH nobody x\r\n"
-                        : resp("GET", i + longText))),
-        Named.of(
+                        : resp("GET", i + longText)),
+            "-NOPERM No permissions to access a key ".repeat(79)),
+        named(
             "millions of empty arguments",
-            each(2, i -> i == 0 ? "*5000000\r\n" : "$0\r\n\r\n".repeat(5_000_000))),
+            each(2, i -> i == 0 ? "*5000000\r\n" : "$0\r\n\r\n".repeat(5_000_000)),
+            EVICTED),
         // Last, because they stay.
-        Named.of(
+        named(
             "large users",
-            each(800, i -> resp("ACL", "SETUSER", "u" + i, "~" + "x".repeat(100_000)))));
+            each(800, i -> resp("ACL", "SETUSER", "u" + i, "~" + "x".repeat(100_000))),
+            "-OOM users may take at most a quarter"));
   }
 
   @TestFactory
@@ -162,78 +212,92 @@ class SurvivalTest extends HostilePeersFixture {
     return DynamicTest.stream(commands(), this::survive);
   }
 
-  private void survive(Attack commands) throws IOException {
-    fill(60);
+  private void survive(Case attack) throws IOException {
+    fillMost();
+    long evictedBefore = info("evicted_clients");
+    ByteArrayOutputStream replies = new ByteArrayOutputStream();
     attack(
         port,
         1,
         socket -> {
           send(LOGIN).run(socket);
-          commands.run(socket);
+          attack.commands.run(socket);
           send("QUIT\r\n").run(socket);
-          socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+          socket.getInputStream().transferTo(replies);
         });
+    boolean isEvicted = info("evicted_clients") > evictedBefore;
     assertThat(client.ping()).isEqualTo("PONG");
     List.of("FLUSHALL", "SCRIPT FLUSH", "SLOWLOG RESET", "ACL LOG RESET").forEach(this::command);
+    assertThat(isEvicted ? EVICTED : Bytes.string(replies.toByteArray()).replace("\r\n", " "))
+        .contains(attack.replies);
   }
 
   @Test
   void oneClient_listedOverAndOver() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     String ids = (" " + client.clientId()).repeat(500_000);
     attack(port, 1, send(LOGIN + split("CLIENT LIST ID" + ids) + "QUIT\r\n"));
-    awaitResponses();
+    assertThat(Bytes.string(sockets.getFirst().getInputStream().readAllBytes()))
+        .contains(NO_WORK_MEMORY);
   }
 
   @Test
   void requestsThatNeverEnd() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     attack(httpPort, 500, send("GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(5000)));
     attack(httpPort, 1200, send("GET /" + "x".repeat(65_000)));
     attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
+    awaitPositive("evicted_unauthenticated_clients");
   }
 
   @Test
   void tlsHandshakesThatNeverEnd() throws Exception {
-    int tlsPort = RealRedis.freePort();
+    int tlsPort = TestPorts.free();
     List<String> options = new ArrayList<>(words("--http-tls no --auth-timeout 0"));
     new TestAuthority(directory)
         .directives(tlsPort)
         .forEach((name, value) -> options.addAll(List.of("--" + name, value)));
     start(64, options.toArray(String[]::new));
     attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a record of 16 KB
+    awaitPositive("evicted_unauthenticated_clients");
   }
 
   @Test
   void smallResponsesThatAreNotRead() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     attack(httpPort, 75, send(("GET /openapi.json" + HEAD + "\r\n").repeat(3000)));
     attack(httpPort, 50, socket -> request100(socket, "/openapi.json"));
     attack(httpPort, 40, reflectionCalls());
+    awaitPositive("evicted_unauthenticated_clients");
+    awaitPositive("evicted_clients");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"resp EVENT.READ e", "http1 /streams/e?count=1", "grpc ReadStream"})
   void largeResponsesThatAreNotRead(String request) throws IOException {
-    startHalfFull();
-    command("EVENT.APPEND e", new byte[2 * MB]);
+    startMostlyFull();
+    command("EVENT.APPEND e", new byte[6 * MB]); // more than the kernel buffers for a socket
     askWithoutReading(request, 40);
+    awaitPositive("clients_waiting_for_memory", "evicted_clients");
   }
 
   @Test
   void largeWritesAtOnce() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     String text = "x".repeat(5 * MB);
     attack(port, 15, send(LOGIN + resp("EVENT.APPEND", "e", text) + "QUIT\r\n"));
     String body = "{\"data\":\"" + text + "\"}";
     String head = HEAD + PASSWORD + "Connection: close\r\nContent-Length: " + body.length();
     attack(httpPort, 8, send("POST /streams/e" + head + "\r\n\r\n" + body));
     awaitResponses();
+    assertThat(command("EVENT.APPEND e last"))
+        .as("the version and the position after all those events")
+        .isEqualTo(List.of(23L, 23L));
   }
 
   @Test
   void grpcMessagesThatNeverEnd_orInflate() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     byte[] incomplete = message(false, 16 * MB, new byte[16 * MB - 1]);
     attack(
         httpPort,
@@ -245,11 +309,12 @@ class SurvivalTest extends HostilePeersFixture {
           http2.sync();
         });
     attack(httpPort, 1, calls("AppendMany", 5, compressedField(15, 16 * MB)));
+    awaitPositive("evicted_clients");
   }
 
   @Test
   void bodiesInPiecesOfOneByte() throws IOException {
-    startHalfFull();
+    startMostlyFull();
     attack(httpPort, 3, framesOfOneByte());
     String head = "PUT /cache/a" + HEAD + PASSWORD + "Transfer-Encoding: chunked\r\n\r\n";
     beginWrites(true, 50, MB, 240_000);
@@ -257,5 +322,6 @@ class SurvivalTest extends HostilePeersFixture {
         httpPort,
         50,
         send(head + "8000\r\n" + "x".repeat(0x8000) + "\r\n" + "1\r\nx\r\n".repeat(40_000)));
+    awaitPositive("evicted_clients");
   }
 }

@@ -9,12 +9,11 @@ import io.hydrion.engine.Modules;
 import io.hydrion.engine.Server;
 import io.hydrion.module.ServerModule;
 import io.hydrion.server.Backend;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -86,11 +85,7 @@ public final class TestServers {
 
   /** Adds a free proxy port. */
   public static Config.Builder withProxyPort(Config.Builder config) {
-    try {
-      return config.set("cluster-proxy-port", Integer.toString(RealRedis.freePort()));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return config.set("cluster-proxy-port", Integer.toString(TestPorts.free()));
   }
 
   public static int proxyPort(Hydrion server) {

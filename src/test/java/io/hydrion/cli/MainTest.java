@@ -1,6 +1,5 @@
 package io.hydrion.cli;
 
-import static io.hydrion.testing.RealRedis.freePort;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -10,6 +9,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.Program;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.SocketNetwork;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -127,7 +127,7 @@ class MainTest {
   }
 
   private void checkDemo(boolean isCluster) throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     heap = "512m";
     launch("demo", "--port", Integer.toString(port), "--cluster=" + isCluster);
     await()
@@ -176,7 +176,7 @@ class MainTest {
 
   @Test
   void sigterm_endsTheServerWithStatus0_andItsFiles() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port, "--pidfile", "pid", "--unixsocket", "socket");
     assertThat(directory.resolve("pid")).hasContent(process.pid() + "\n");
     assertThat(directory.resolve("socket")).exists();
@@ -189,7 +189,7 @@ class MainTest {
 
   @Test
   void pidFileThatCannotBeWritten_isOnlyLogged() throws Exception {
-    launchServer(freePort(), "--pidfile", "missing/pid");
+    launchServer(TestPorts.free(), "--pidfile", "missing/pid");
     assertThat(output()).contains("Failed to write PID file");
   }
 
@@ -212,8 +212,8 @@ class MainTest {
 
   @Test
   void ecsLog_isJson_andNamesClientsAndRequests() throws Exception {
-    int port = freePort();
-    int httpPort = freePort();
+    int port = TestPorts.free();
+    int httpPort = TestPorts.free();
     launchServer(port, "--logfile-format", "ecs", "--http-port", "" + httpPort);
     ask(port, "EVAL \"redis.log(redis.LOG_WARNING, 'by resp')\" 0");
     logThroughHttp(httpPort, "by http");
@@ -239,11 +239,11 @@ class MainTest {
 
   @Test
   void logfile_isRotatedBySize_andPlainLinesNameRequests() throws Exception {
-    int httpPort = freePort();
+    int httpPort = TestPorts.free();
     launch(
         "server",
         "--port",
-        "" + freePort(),
+        "" + TestPorts.free(),
         "--bind",
         "127.0.0.1",
         "--http-port",
@@ -274,7 +274,7 @@ class MainTest {
 
   @Test
   void secondSigint_endsTheServerAtOnce() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port, "--save", "3600 1", "--rdb-key-save-delay", "60000000");
     assertThat(ask(port, "SET key value")).isEqualTo("+OK\r\n");
     signal("INT");
@@ -304,7 +304,7 @@ class MainTest {
 
   @Test
   void sigterm_whileTheFirstLogIsWritten_endsNothing() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port, "--save", "", "--rdb-key-save-delay", "60000000");
     ask(port, "SET key value");
     assertThat(ask(port, "CONFIG SET appendonly yes")).isEqualTo("+OK\r\n");
@@ -319,7 +319,7 @@ class MainTest {
 
   @Test
   void sighup_isIgnored_andSigintDoesWhatTheSettingsSay() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port, "--save", "3600 1", "--shutdown-on-sigint", "nosave");
     ask(port, "SET key value");
     signal("HUP");
@@ -332,7 +332,7 @@ class MainTest {
 
   @Test
   void sigterm_doesWhatTheSettingsSay() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port, "--save", "");
     ask(port, "SET key value");
     ask(port, "CONFIG SET shutdown-on-sigterm save");
@@ -347,7 +347,7 @@ class MainTest {
     Path file = directory.resolve("dump.rdb");
     saveKeys(file);
     byte[] before = Files.readAllBytes(file);
-    int port = freePort();
+    int port = TestPorts.free();
     launch(
         ("server --bind 127.0.0.1 --pidfile pid --key-load-delay 20000"
                 + " --loading-process-events-interval-bytes 1024 --port "
@@ -386,8 +386,8 @@ class MainTest {
   /** What memstore has besides: a program with a port, a configuration file, and a journal. */
   @Test
   void memstore_cliConfigFileAndJournal_serveAndKeepTransactions() throws Exception {
-    int port = freePort();
-    int httpPort = freePort();
+    int port = TestPorts.free();
+    int httpPort = TestPorts.free();
     Files.writeString(
         directory.resolve("memstore.yaml"),
         "appendonly: yes\nhttp-port: " + httpPort + "\nport: " + port + "\nbind: 127.0.0.1\n");
@@ -403,8 +403,8 @@ class MainTest {
 
   @Test
   void serve_takesItsPortForHttp() throws Exception {
-    int httpPort = freePort();
-    Files.writeString(directory.resolve("resp.conf"), "port " + freePort());
+    int httpPort = TestPorts.free();
+    Files.writeString(directory.resolve("resp.conf"), "port " + TestPorts.free());
     launch("serve", "resp.conf", "--port=" + httpPort, "--bind=127.0.0.1");
     awaitOutput("HTTP port: " + httpPort);
     assertThat(execute(httpPort, "{\"cmd_type\":\"get\",\"key\":\"a\"}"))
@@ -433,7 +433,7 @@ class MainTest {
 
   @Test
   void shutdownCommand_endsTheServerWithStatus0() throws Exception {
-    int port = freePort();
+    int port = TestPorts.free();
     launchServer(port);
     assertThat(ask(port, "SHUTDOWN NOSAVE")).isEmpty();
     assertThat(exitStatus()).as(output()).isZero();
@@ -455,7 +455,7 @@ class MainTest {
   void httpPortInUse_isStatus1IfConfigured() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String port = Integer.toString(taken.getLocalPort());
-      launch("server", "--port", "" + freePort(), "--bind", "127.0.0.1", "--http-port", port);
+      launch("server", "--port", "" + TestPorts.free(), "--bind", "127.0.0.1", "--http-port", port);
       assertThat(exitStatus()).as(output()).isEqualTo(1);
       assertThat(output())
           .contains("Failed listening on port " + port + " (HTTP): Address already in use");

@@ -14,6 +14,7 @@ import io.hydrion.config.Config;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.testing.Integration;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import java.io.IOException;
@@ -167,6 +168,20 @@ class ClusterInSyncTest extends TwoNodes {
     awaitReply(replica, "INFO replication", "master_link_status:up");
     assertThat(replica.store().size()).isOne();
     assertThat(report(replica).isSuspect()).isFalse();
+  }
+
+  @Test
+  void wipedReplica_isNotReportedInSyncForItsSuccessorAtItsAddress() throws Exception {
+    Map<String, String> address = Map.of("port", Integer.toString(TestPorts.free()));
+    Hydrion old = addReplica(address);
+    String oldId = id(old);
+    authority.propose(inSync(oldId)).join();
+    old.close();
+    awaitReply(first, "INFO replication", "connected_slaves:0");
+
+    Hydrion wiped = addReplica(address);
+
+    assertThat(report(first).inSync()).containsExactly(id(wiped)).doesNotContain(oldId);
   }
 
   /** After a restart, the offset in that snapshot could outrank all nodes of its new shard. */

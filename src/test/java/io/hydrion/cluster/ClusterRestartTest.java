@@ -10,7 +10,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import io.hydrion.testing.Program;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,8 +46,8 @@ class ClusterRestartTest {
 
   private final class Server {
     final Path home;
-    final int port = RealRedis.freePort();
-    final int busPort = RealRedis.freePort();
+    final int port = TestPorts.free();
+    final int busPort = TestPorts.free();
     final String options;
     Process process;
 

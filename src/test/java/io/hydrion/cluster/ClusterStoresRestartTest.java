@@ -10,7 +10,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.util.HashMap;
@@ -30,9 +30,8 @@ class ClusterStoresRestartTest extends RealNodes {
     super("cluster-node-timeout", "2000", "cluster-rebalance", "no");
   }
 
-  private String port(String name) throws IOException {
-    ports.putIfAbsent(name, Integer.toString(RealRedis.freePort()));
-    return ports.get(name);
+  private String port(String name) {
+    return ports.computeIfAbsent(name, _ -> Integer.toString(TestPorts.free()));
   }
 
   private Hydrion node(String name) throws IOException {

@@ -10,11 +10,9 @@ import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,11 +35,7 @@ class ClusterTlsPortsTest extends TwoNodes {
 
   @Override
   Config.Builder configure(Config.Builder config) {
-    try {
-      tlsPorts.add(RealRedis.freePort());
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    tlsPorts.add(TestPorts.free());
     ours.directives(tlsPorts.getLast()).forEach(config::set);
     return config
         .set("cluster-proxy-port", "0")
@@ -94,13 +88,13 @@ class ClusterTlsPortsTest extends TwoNodes {
 
   @Test
   void bus_isStillAnnouncedWhereItIs_whenTheTlsPortMoves() throws Exception {
-    int port = RealRedis.freePort(); // the bus is 10000 above it
+    int port = TestPorts.free(); // the bus is 10000 above it
     Config.Builder config = configure(Config.builder().bind("127.0.0.1").set("port", "0"));
     config.set("tls-port", "" + port).set("cluster-enabled", "yes");
     try (Hydrion node = Hydrion.start(config.build());
         Jedis client = ours.connect(port)) {
       assertThat(node.clusterPort()).isEqualTo(port + 10_000);
-      int moved = RealRedis.freePort();
+      int moved = TestPorts.free();
       client.configSet("tls-port", "" + moved);
       await().atMost(PATIENCE).until(() -> client.clusterNodes().contains(":" + moved + "@"));
       assertThat(client.clusterNodes()).contains("@" + node.clusterPort());

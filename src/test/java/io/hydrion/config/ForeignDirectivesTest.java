@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +49,7 @@ class ForeignDirectivesTest {
   @ParameterizedTest
   @EnumSource(names = {"REDIS_SERVER", "VALKEY_SERVER"})
   void directivesOfALiveServer_areKnown(Program program) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     try (RealRedis server = RealRedis.startProgram(program, directory, port, "--port", "" + port)) {
       List<String> pairs = server.call("CONFIG", "GET", "*");
       assertThat(pairs).hasSizeGreaterThan(360);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -82,7 +83,7 @@ class RedisDifferentialTest {
 
   @BeforeAll
   static void start() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     redis =
         RealRedis.start(directory, port, "--port", "" + port, "--enable-protected-configs", "yes");
     redis.call("CLIENT", "NO-EVICT", "ON");
@@ -103,7 +104,7 @@ class RedisDifferentialTest {
 
   @Test
   void defaults_areThoseOfRedis() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     try (RealRedis fresh =
         RealRedis.start(
             directory, port, "--port", "" + port, "--dir", directory.toRealPath().toString())) {
@@ -438,7 +439,7 @@ class RedisDifferentialTest {
       {"--shutdown-on-sigterm", "nosave", "now", "--shutdown-on-sigint", "force now"},
     };
     for (String[] args : commandLines) {
-      int port = RealRedis.freePort();
+      int port = TestPorts.free();
       List<String> all = new ArrayList<>(Arrays.asList(args));
       all.addAll(List.of("--port", "" + port, "--dir", "."));
       try (RealRedis theirs = RealRedis.start(directory, port, all.toArray(String[]::new))) {
@@ -519,7 +520,7 @@ class RedisDifferentialTest {
   }
 
   private static void compareRewrite(String content, String[] change) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Path theirFile = directory.resolve("theirs.conf");
     Path ourFile = directory.resolve("ours.conf");
     String withPort = "port " + port + "\n" + content;

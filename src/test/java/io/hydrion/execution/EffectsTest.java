@@ -9,6 +9,7 @@ import io.hydrion.testing.LoggedCommands;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SideBySide;
+import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,7 +125,7 @@ class EffectsTest {
     servers = SideBySide.startLogging(directory);
     redis = new Server(servers.redisPort, directory.resolve("redis"), "0");
     hydrion = new Server(servers.hydrionPort(), directory.resolve("hydrion"), "1");
-    targetPort = RealRedis.freePort();
+    targetPort = TestPorts.free();
     Path targetDirectory = Files.createDirectories(directory.resolve("target"));
     String port = Integer.toString(targetPort);
     target = RealRedis.start(targetDirectory, targetPort, "--port", port, "--save", "");

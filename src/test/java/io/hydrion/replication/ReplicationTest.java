@@ -14,6 +14,7 @@ import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -84,7 +85,7 @@ public class ReplicationTest {
       return server.port();
     }
 
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     List<String> arguments = new ArrayList<>();
     arguments.addAll(List.of("--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
     arguments.addAll(List.of("--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0"));
@@ -325,7 +326,7 @@ public class ReplicationTest {
         RawSocket replica = new RawSocket(replicaPort)) {
       follow(replica, primaryPort);
       awaitLink(replica);
-      follow(replica, RealRedis.freePort()); // where nobody is
+      follow(replica, TestPorts.free()); // where nobody is
       soon().until(() -> info(primary, "connected_slaves").equals("0"));
       for (int i = 0; i < 8; i++) {
         assertThat(primary.call("SET", "" + i, large)).startsWith("+OK");
@@ -389,8 +390,8 @@ public class ReplicationTest {
   /** How a server keeps its keys. */
   private static String[] kept(String how) throws IOException {
     return how.equals("snapshot")
-        ? new String[] {"port", "" + RealRedis.freePort(), "save", "3600 1"}
-        : new String[] {"port", "" + RealRedis.freePort(), "appendonly", "yes", "log-format", how};
+        ? new String[] {"port", "" + TestPorts.free(), "save", "3600 1"}
+        : new String[] {"port", "" + TestPorts.free(), "appendonly", "yes", "log-format", how};
   }
 
   @ParameterizedTest
@@ -457,7 +458,7 @@ public class ReplicationTest {
           RawSocket client = new RawSocket(primary.port())) {
         follow(replica, primary.port());
         awaitLink(replica);
-        follow(replica, RealRedis.freePort()); // where nobody is
+        follow(replica, TestPorts.free()); // where nobody is
         change(client, commandCount);
       }
       try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings, more));
@@ -632,7 +633,7 @@ public class ReplicationTest {
       follow(absent, primaryPort);
       follow(present, primaryPort);
       assertThat(primary.call("WAIT", "2", "0")).isEqualTo(":2\r\n");
-      follow(absent, RealRedis.freePort()); // where nobody is
+      follow(absent, TestPorts.free()); // where nobody is
       soon().until(() -> info(primary, "connected_slaves").equals("1"));
       primary.call("SET", "a", "x".repeat(100_000));
       assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");

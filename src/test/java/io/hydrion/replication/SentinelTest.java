@@ -8,6 +8,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -69,13 +70,13 @@ class SentinelTest {
 
   @Test
   void deadPrimary_isReplaced() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Hydrion primary = start(port);
     String[] following = {"replicaof", "127.0.0.1 " + port};
-    try (Hydrion one = start(RealRedis.freePort(), following);
-        Hydrion other = start(RealRedis.freePort(), following)) {
+    try (Hydrion one = start(TestPorts.free(), following);
+        Hydrion other = start(TestPorts.free(), following)) {
       await().atMost(PATIENCE).until(() -> follows(one, port) && follows(other, port));
-      int sentinelPort = RealRedis.freePort();
+      int sentinelPort = TestPorts.free();
       RedisURI uri = RedisURI.Builder.sentinel("127.0.0.1", sentinelPort, "ours").build();
       try (RealRedis sentinel = watch(port, sentinelPort);
           RedisClient lettuce = RedisClient.create();

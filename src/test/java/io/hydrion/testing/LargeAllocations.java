@@ -24,7 +24,7 @@ public final class LargeAllocations {
   /** Classes and methods that reserve before, or copy a key, whose length is bounded. */
   private static final Pattern ASKED_BEFORE =
       Pattern.compile(
-          "\\.(Request\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.(keyBytes|copyKey))"
+          "\\.(RequestArguments\\.utf8|Expressions\\.literal|KeyspaceNotifier\\.join|CommandCaller\\.reserve|GeoHits\\.growMembers|ScoredList\\.grow\\w*|Entry\\.(keyBytes|copyKey))"
               + "|^io\\.hydrion\\.(script\\.lua|module\\.table\\.expression\\.RegexCall)\\.");
 
   private static final Pattern TEST = Pattern.compile("Test[.$]");

@@ -8,9 +8,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.BindException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,21 +17,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 
 /** A redis-server or valkey-server process of the test's own, with one connection to it. */
 public final class RealRedis implements AutoCloseable {
   /** What Hydrion answers as; other versions are no measure of single replies. */
   private static final String REFERENCE_VERSION = "8.0.";
-
-  private static final int FIRST_PORT = 12_000;
-
-  /** A prime, so that any step reaches all of them. JVMs that run side by side differ in step. */
-  private static final int PORTS = 9973;
-
-  private static final int PORT_STEP = 1 + (int) (ProcessHandle.current().pid() % (PORTS - 1));
-  private static final AtomicInteger NEXT_PORT = new AtomicInteger();
 
   private final Process process;
   private final Socket socket;
@@ -50,23 +39,6 @@ public final class RealRedis implements AutoCloseable {
   /** Whether this server has the version that Hydrion answers as. */
   public boolean isReference() throws IOException {
     return String.join("", call("INFO", "server")).contains("redis_version:" + REFERENCE_VERSION);
-  }
-
-  /**
-   * A port that this JVM has not had lately. It lies below those that the kernel gives to other
-   * sockets at any moment, and so does the port of its cluster bus.
-   */
-  public static int freePort() throws IOException {
-    for (int attempt = 1; ; attempt++) {
-      int port = FIRST_PORT + NEXT_PORT.updateAndGet(last -> (last + PORT_STEP) % PORTS);
-      try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-        return probe.getLocalPort();
-      } catch (BindException e) {
-        if (attempt == PORTS) {
-          throw e;
-        }
-      }
-    }
   }
 
   /**

@@ -40,7 +40,7 @@ public final class SideBySide implements AutoCloseable {
 
   private static SideBySide start(Path directory, Config.Builder config, List<String> more)
       throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     List<String> arguments = new ArrayList<>(more);
     arguments.addAll(List.of("--port", Integer.toString(port), "--bind", "127.0.0.1"));
     arguments.addAll(List.of("--save", "", "--enable-debug-command", "yes"));

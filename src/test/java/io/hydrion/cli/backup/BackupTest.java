@@ -16,9 +16,9 @@ import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -259,6 +259,35 @@ class BackupTest extends Deployments {
     Hydrion target = server();
     assertSucceeds(restore(target.port()));
     assertThat(call(target, "GET a")).isEqualTo("1");
+  }
+
+  /** A backup pauses the cluster's own moves, but not one that an operator makes key by key. */
+  @Test
+  @Integration
+  void slotThatMovesBetweenTwoSnapshots_isNotLost() throws Exception {
+    List<Hydrion> source = cluster(2);
+    Hydrion to = source.getFirst();
+    Hydrion from = source.getLast();
+    call(from, "SET a 1");
+    Runnable move =
+        () -> {
+          soon().until(() -> call(to, "INFO stats").contains("sync_full:1"));
+          moveByHand("a", from, to);
+        };
+    backUp(intercepted(to.port(), "PSYNC", 2, move));
+    assertThat(output()).contains("Attempt 1 has failed");
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "GET a")).isEqualTo("1");
+  }
+
+  private static void moveByHand(String key, Hydrion from, Hydrion to) {
+    String setSlot = "CLUSTER SETSLOT " + ShardMap.slot(Bytes.of(key));
+    call(to, setSlot + " IMPORTING " + call(from, "CLUSTER MYID"));
+    call(from, setSlot + " MIGRATING " + call(to, "CLUSTER MYID"));
+    call(from, "MIGRATE 127.0.0.1 %d %s 0 60000".formatted(to.port(), key));
+    call(to, setSlot + " NODE " + call(to, "CLUSTER MYID"));
+    soon().until(() -> direct(from.port(), "EXISTS " + key).startsWith("MOVED"));
   }
 
   @Test
@@ -540,7 +569,7 @@ class BackupTest extends Deployments {
     Map<String, String> files = new Certificates(directory).directives("server");
     String certificate = requireNonNull(files.get("tls-cert-file"));
     String privateKey = requireNonNull(files.get("tls-key-file"));
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Hydrion source =
         server(
             "encryption-key-file", key,

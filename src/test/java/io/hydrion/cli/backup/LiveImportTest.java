@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -48,12 +49,12 @@ class LiveImportTest extends Deployments {
   }
 
   private int real(Program program, boolean isCluster) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
     arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200"; // a PING moves offsets
     arguments += " --enable-debug-command yes";
     if (isCluster) {
-      arguments += " --cluster-enabled yes --cluster-port " + RealRedis.freePort();
+      arguments += " --cluster-enabled yes --cluster-port " + TestPorts.free();
     }
     started.add(
         RealRedis.startProgram(

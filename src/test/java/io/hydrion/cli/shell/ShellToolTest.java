@@ -11,7 +11,7 @@ import io.hydrion.cli.ShellTool;
 import io.hydrion.config.Config;
 import io.hydrion.security.tls.TestAuthority;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -310,7 +310,7 @@ class ShellToolTest {
   @Integration
   void tls_checksBothSides() throws Exception {
     TestAuthority ours = new TestAuthority(directory.resolve("ours"));
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Config.Builder config = Config.builder().port(0);
     ours.directives(port).forEach(config::set);
     server.close();

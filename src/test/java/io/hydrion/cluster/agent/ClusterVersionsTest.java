@@ -11,7 +11,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -50,7 +50,7 @@ class ClusterVersionsTest {
   /** Node a founds the cluster, and is the seed of the others. */
   private ClusterAgent start(String name, ClusterVersions versions) throws IOException {
     if (!ports.containsKey(name)) {
-      ports.put(name, RealRedis.freePort());
+      ports.put(name, TestPorts.free());
     }
     Config config =
         Config.builder()

@@ -307,6 +307,23 @@ class ControllerTest {
     assertThat(topology.node(old.id())).isNotNull();
   }
 
+  /** {@code ClusterInSyncTest} shows that a primary reports only the new one of the two ids. */
+  @Test
+  void wipedReplica_isNotInSyncForItsSuccessorAtItsAddress_soNoPrimaryWaitsForIt()
+      throws Exception {
+    Node old = startPair();
+    wipe(old);
+    following.remove(old.id());
+    following.add("new");
+    run(5);
+    assertThat(topology.node("new").isInSync()).isTrue();
+    assertThat(topology.node(old.id()).isInSync()).isFalse();
+
+    restart(old.primary(), 100, true);
+    run(1);
+    assertThat(restarted).as("primaries that wait for a lease").isEmpty();
+  }
+
   @Test
   void replicaThatIsKilledJustAfterItsPrimary_isNotPromoted() throws Exception {
     Node replica = startPair();

@@ -10,6 +10,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.Transcript;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -87,10 +88,7 @@ class ClusterFamiliesTest {
   static void start(@TempDir Path directory) throws Exception {
     List<Integer> ports = new ArrayList<>();
     for (int i = 0; i < 2; i++) {
-      int port = RealRedis.freePort();
-      while (port > 55_000) { // the bus is 10,000 above
-        port = RealRedis.freePort();
-      }
+      int port = TestPorts.free();
       ports.add(port);
       Path own = Files.createDirectories(directory.resolve("" + i));
       REAL.add(

@@ -9,6 +9,7 @@ import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -148,7 +149,7 @@ class CacheCommandsTest {
       run(server.client(), "SAVE");
     }
     for (String log : List.of("no", "yes")) {
-      int port = RealRedis.freePort();
+      int port = TestPorts.free();
       try (RealRedis redis =
           RealRedis.startProgram(
               program, directory, port, "--port", "" + port, "--appendonly", log)) {

@@ -18,6 +18,7 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -48,7 +49,7 @@ class AofRedisTest {
   private final Disk disk = new FileDisk();
 
   private RealRedis redis(String... more) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     List<String> args = new ArrayList<>(List.of("--port", "" + port, "--appendonly", "yes"));
     args.addAll(List.of("--save", "", "--auto-aof-rewrite-percentage", "0"));
     args.addAll(List.of(more));

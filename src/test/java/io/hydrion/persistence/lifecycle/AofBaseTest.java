@@ -9,6 +9,7 @@ import io.hydrion.HydrionClient;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
@@ -53,7 +54,7 @@ class AofBaseTest {
   }
 
   private static RealRedis redis(Path directory, String... more) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     List<String> args = new ArrayList<>(List.of("--port", "" + port, "--bind", "127.0.0.1"));
     args.addAll(List.of("--appendonly", "yes", "--aof-use-rdb-preamble", "no", "--save", ""));
     args.addAll(List.of("--enable-debug-command", "yes"));

@@ -14,6 +14,7 @@ import io.hydrion.testing.RawReply;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.time.Clock;
 import java.io.IOException;
@@ -313,7 +314,7 @@ public class ReplayedLogTest {
         assertSame("round " + round + ", seed " + seed, keys(server.port()), before);
         digest = digest(server.port());
       }
-      int port = RealRedis.freePort();
+      int port = TestPorts.free();
       String[] arguments = {"--port", "" + port, "--appendonly", "yes", "--save", ""};
       List<String> all = new ArrayList<>(List.of(arguments));
       all.addAll(List.of("--enable-debug-command", "yes"));

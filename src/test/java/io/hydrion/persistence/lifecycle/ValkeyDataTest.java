@@ -13,6 +13,7 @@ import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,7 +37,7 @@ class ValkeyDataTest {
   void valkeyIsThere() {}
 
   private RealRedis startValkey(String... more) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Stream<String> args =
         Stream.of("--port", Integer.toString(port), "--save", "", "--enable-debug-command", "yes");
     return RealRedis.startProgram(

@@ -8,6 +8,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -37,12 +38,12 @@ class RdbRedisTest {
   void redisIsThere() {}
 
   private RealRedis start(String... more) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     return RealRedis.start(directory, port, arguments(port, more));
   }
 
   private RealRedis startValkey() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     return RealRedis.startProgram(Program.VALKEY_SERVER, directory, port, arguments(port));
   }
 

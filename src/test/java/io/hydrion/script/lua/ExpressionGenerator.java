@@ -10,6 +10,7 @@ import io.hydrion.script.lua.stdlib.Rand48;
 import io.hydrion.script.lua.stdlib.StringLibrary;
 import io.hydrion.script.lua.stdlib.TableLibrary;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,7 +56,7 @@ final class ExpressionGenerator {
 
   /** What a redis-server says, which has to be there. */
   static List<String> realRedis(Path directory, List<String> expressions) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     String loop =
         "local results = {} for i = 1, #ARGV do results[i] = evaluate(ARGV[i]) end return results";
     List<String> results = new ArrayList<>();

@@ -10,8 +10,8 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.ServerLog;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestKeys;
+import io.hydrion.testing.TestPorts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -106,7 +106,7 @@ class HardenedConfTest {
   }
 
   private Config.Builder config(Path files) throws Exception {
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     return Config.builder()
         .file(Path.of("conf/hardened.conf").toAbsolutePath())
         .dir(files)

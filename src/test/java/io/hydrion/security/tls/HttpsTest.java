@@ -11,7 +11,7 @@ import io.hydrion.config.Config;
 import io.hydrion.module.event.tool.Stress;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -51,7 +51,7 @@ class HttpsTest {
   }
 
   private void start(String... pairs) throws Exception {
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     server = Hydrion.start(ours.config(port, pairs).set("dir", "" + directory).httpPort(0).build());
     admin = ours.connect(port);
   }
@@ -104,7 +104,7 @@ class HttpsTest {
   @Test
   void closedTlsPort_leavesHttpEncrypted_alsoAfterARewriteAndARestart() throws Exception {
     Path file = Files.createFile(directory.resolve("a.conf"));
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     server = Hydrion.start(ours.config(port).file(file).dir(directory).httpPort(0).build());
     server.client().call("CONFIG", "SET", "tls-port", "0");
     server.client().call("CONFIG", "REWRITE");

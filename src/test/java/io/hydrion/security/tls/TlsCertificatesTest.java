@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.Program;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -64,9 +65,9 @@ class TlsCertificatesTest {
       files.openssl(from + "-servers.crt -addtrust serverAuth");
       files.openssl(from + "-rejected.crt -addreject clientAuth");
     }
-    server = Hydrion.start(files.config(RealRedis.freePort()).build());
-    int port = RealRedis.freePort();
-    redisPort = RealRedis.freePort();
+    server = Hydrion.start(files.config(TestPorts.free()).build());
+    int port = TestPorts.free();
+    redisPort = TestPorts.free();
     List<String> options = new ArrayList<>(List.of("--port", "" + port, "--save", ""));
     files
         .directives(redisPort)

@@ -11,7 +11,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.Integration;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.time.Clock;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.OpenSsl;
@@ -70,7 +70,7 @@ class TlsClientsTest {
   }
 
   private void start(String... pairs) throws Exception {
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     server = Hydrion.start(ours.config(port, pairs).build());
     admin = ours.connect(port);
   }
@@ -256,7 +256,7 @@ class TlsClientsTest {
     start();
     long id = admin.clientId();
     int old = port;
-    port = RealRedis.freePort();
+    port = TestPorts.free();
     admin.configSet("tls-port", "" + port);
     assertThat(isServed(ours.client(ours, "alice"))).isTrue();
     assertThatThrownBy(() -> plainSocket(old)).isInstanceOf(JedisConnectionException.class);

@@ -9,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -49,7 +50,7 @@ class TlsReplicationTest {
 
   /** Starts a server, and returns its TLS port. */
   private int start(TestAuthority authority, String... pairs) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     open.add(
         Hydrion.start(
             authority
@@ -62,7 +63,7 @@ class TlsReplicationTest {
   }
 
   private RealRedis startRedis(int tlsPort, String more, String... arguments) throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     StringBuilder text = new StringBuilder("bind 127.0.0.1\ntls-replication yes\nport " + port);
     ours.directives(tlsPort).forEach((name, value) -> text.append("\n" + name + " " + value));
     Path file = Files.writeString(directory.resolve("redis.conf"), text + "\n" + more + "\n");
@@ -97,14 +98,14 @@ class TlsReplicationTest {
 
   @Test
   void replica_followsRedis() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     startRedis(port, "repl-diskless-sync-delay 0");
     replicate(port, start(ours));
   }
 
   @Test
   void redis_followsUs() throws Exception {
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     startRedis(port, "");
     replicate(start(ours), port);
   }
@@ -118,9 +119,7 @@ class TlsReplicationTest {
     }
     RealRedis sentinel =
         startRedis(
-            RealRedis.freePort(),
-            "sentinel monitor ours 127.0.0.1 " + primary + " 1",
-            "--sentinel");
+            TestPorts.free(), "sentinel monitor ours 127.0.0.1 " + primary + " 1", "--sentinel");
     await()
         .atMost(PATIENCE)
         .until(() -> sentinel.call("SENTINEL", "FAILOVER", "ours").contains("OK"));

@@ -10,7 +10,7 @@ import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
-import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -372,7 +372,7 @@ class ConnectionLimitsTest {
   @Test
   void startWithoutAddresses_keepsThePortForLater(@TempDir Path directory) throws Exception {
     Path path = directory.resolve("hydrion.sock");
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     server = Hydrion.start(Config.builder().port(port).bind("").unixsocket(path).build());
     try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(path))) {
       channel.write(StandardCharsets.US_ASCII.encode("CONFIG SET bind 127.0.0.1\r\n"));

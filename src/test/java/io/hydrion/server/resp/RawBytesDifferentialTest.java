@@ -7,6 +7,7 @@ import io.hydrion.config.Config;
 import io.hydrion.testing.Integration;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.testing.WireClient;
 import io.hydrion.util.Bytes;
@@ -40,7 +41,7 @@ class RawBytesDifferentialTest {
 
   @BeforeAll
   static void startBoth(@TempDir Path directory) throws Exception {
-    redisPort = RealRedis.freePort();
+    redisPort = TestPorts.free();
     String port = Integer.toString(redisPort);
     redis = RealRedis.start(directory, redisPort, "--port", port, "--save", "");
     hydrion = Hydrion.start(Config.builder().port(0).bind("127.0.0.1").build());

@@ -18,9 +18,9 @@ import io.hydrion.module.event.client.EventClient;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.EventFiles;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -348,10 +348,7 @@ class EventClientTest {
   @ParameterizedTest
   @ValueSource(strings = {"http", "grpc"})
   void serverThatIsNotThere_isAFailure(String scheme) throws Exception {
-    int port;
-    try (ServerSocket free = new ServerSocket(0)) {
-      port = free.getLocalPort();
-    }
+    int port = TestPorts.free();
     try (EventClient client = EventClient.open(uri(scheme, port))) {
       assertThatThrownBy(client.read(Selection.all(0), 1)::join)
           .isInstanceOf(CompletionException.class)

@@ -11,6 +11,7 @@ import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,7 +109,7 @@ class EventReplicationTest {
 
   @Test
   void restarts_needNoNewCopy() throws Exception {
-    String primaryPort = "" + RealRedis.freePort();
+    String primaryPort = "" + TestPorts.free();
     String[] kept = {"appendonly", "yes", "port", primaryPort};
     Hydrion primary = start("primary", kept);
     Hydrion replica = start("replica", "appendonly", "yes");
@@ -176,7 +177,7 @@ class EventReplicationTest {
   void replicaOfAnotherMake_isNotBothered() throws Exception {
     Hydrion primary = start("primary");
     append(primary, "a", 0, 10);
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Path own = Files.createDirectories(directory.resolve("redis"));
     servers.add(
         RealRedis.start(own, port, "--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
@@ -212,13 +213,13 @@ class EventReplicationTest {
         start(
             "server",
             "http-port",
-            "" + RealRedis.freePort(),
+            "" + TestPorts.free(),
             "min-replicas-to-write",
             "1",
             "replica-serve-stale-data",
             "no");
     assertThat(http(server, "DELETE", "/streams/a")).contains(" 503 ", "NOREPLICAS");
-    run(server, "REPLICAOF", "127.0.0.1", "" + RealRedis.freePort());
+    run(server, "REPLICAOF", "127.0.0.1", "" + TestPorts.free());
     assertThat(http(server, "GET", "/streams/a")).contains(" 503 ", "MASTERDOWN");
     assertThat(http(server, "GET", "/ready")).contains(" 503 ", "MASTERDOWN");
   }

@@ -13,6 +13,7 @@ import io.hydrion.testing.RandomVectorSets;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestPorts;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -132,7 +133,7 @@ class VectorSetCopiesTest extends StoreServers {
     HydrionClient client = start("a", "save 3600 1").client();
     commands.run(client, 3000);
     check(client, "SAVE", "OK");
-    int port = RealRedis.freePort();
+    int port = TestPorts.free();
     Path files = Files.createDirectory(directory.resolve("b"));
     Files.copy(directory.resolve("a/dump.rdb"), files.resolve("dump.rdb"));
     try (RealRedis redis = RealRedis.start(files, port, "--port", "" + port, "--save", "")) {
