@@ -33,6 +33,15 @@ public final class Heap {
   }
 
   /**
+   * The capacity of a server whose slabs are on the heap. The collector then needs its share, and a
+   * small heap cannot be overbooked: an empty node of a cluster already keeps about 20 MB there.
+   */
+  static long capacityWithoutNativeMemory() {
+    long max = Runtime.getRuntime().maxMemory();
+    return (max - Math.min(BASE_BYTES, max / 2)) / 20 * 17;
+  }
+
+  /**
    * Whether this many more bytes fit; always true up to {@link #UNCHECKED_MAX}. If garbage is in
    * the way, it waits for a collection.
    */

@@ -132,9 +132,9 @@ public final class MemoryBudget implements AutoCloseable {
   /** While the slabs and objects take less than this, the limit is out of reach. */
   private volatile long safeBytes;
 
-  /** A budget for all of the JVM's memory; on the heap, less what the collector needs. */
+  /** A budget for all of the JVM's memory. */
   public MemoryBudget(SlabAllocator slabs, Clock clock) {
-    this(slabs, clock, slabs.isNative() ? Heap.capacity() : Heap.capacity() / 20 * 17);
+    this(slabs, clock, slabs.isNative() ? Heap.capacity() : Heap.capacityWithoutNativeMemory());
   }
 
   /** A budget of this many bytes. */

@@ -253,7 +253,7 @@ class ClusterRestartTest {
   @Nightly
   void replicaWithoutMemoryForTwoCopies_quarantinesItsKeys_untilItHasThePrimarys()
       throws Exception {
-    heap = // as with --dev
+    heap = // as with --dev on a system where the keys are on the heap
         List.of(
             "-Xmn6m",
             "-Xmx48m",
