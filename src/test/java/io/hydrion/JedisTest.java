@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.junit.HydrionTest;
+import io.hydrion.testing.Integration;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -105,6 +106,7 @@ class JedisTest {
 
   @ParameterizedTest
   @EnumSource(RedisProtocol.class)
+  @Integration
   void pipeline_ofManyCommandsWithoutReading_isAnsweredInOrder(RedisProtocol protocol) {
     try (Jedis jedis = connect(protocol)) {
       Pipeline pipeline = jedis.pipelined();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.junit.HydrionTest;
+import io.hydrion.testing.Integration;
 import io.lettuce.core.BitFieldArgs;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.ExpireArgs;
@@ -111,6 +112,7 @@ class LettuceTest {
 
   @ParameterizedTest
   @EnumSource(ProtocolVersion.class)
+  @Integration
   void pipeline_ofManyCommandsFlushedAtOnce_isAnsweredInOrder(ProtocolVersion protocol)
       throws Exception {
     try (StatefulRedisConnection<String, String> connection = client(protocol).connect()) {

@@ -11,6 +11,7 @@ import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.client.EventClient;
 import io.hydrion.testing.DataFiles;
 import io.hydrion.testing.EventFiles;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.net.URI;
@@ -78,6 +79,7 @@ class ClusterEventsTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void largeEventsAndSnapshots_areReadThroughAnyNode() {
     String data = "x".repeat(3 << 20);
     for (Hydrion node : List.of(first, second)) {
@@ -414,6 +416,7 @@ class ClusterEventsTest extends TwoNodes {
   @ParameterizedTest
   @ValueSource(strings = {"http", "grpc"})
   @Timeout(240)
+  @Integration
   void subscriptionToTheCluster_missesNothingInAMoveAndAFailover(String scheme) throws Exception {
     Hydrion replica = join();
     call(second, "CONFIG SET repl-diskless-sync-delay 0");

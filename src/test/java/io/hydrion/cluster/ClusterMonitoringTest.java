@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -98,6 +99,7 @@ class ClusterMonitoringTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void call_letsAnotherNodeLeave() {
     call(first, "SET a 1");
     assertThat(call(first, "CLUSTER CALL " + id(second) + " CLUSTER LEAVE")).isEqualTo("OK");

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.Nightly;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -84,6 +85,7 @@ class ClusterMoveTargetTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void failedMoves_evictNoMoreThanTheOneThatWorks() {
     fillList();
     call(second, "CONFIG SET maxmemory 10mb maxmemory-policy allkeys-lru");

@@ -246,6 +246,7 @@ class ClusterMovesTest {
   }
 
   @Test
+  @Integration
   void failedMove_leavesEverythingWhereItWas() {
     Writer writer = new Writer(clusterClient(), "key");
     writer.awaitRounds(1);

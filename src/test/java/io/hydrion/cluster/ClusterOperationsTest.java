@@ -133,6 +133,7 @@ class ClusterOperationsTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void messagesOfOneClient_keepTheirOrder_whereverTheyAreSent() throws IOException {
     Hydrion third = join();
     List<String> sent = new ArrayList<>();

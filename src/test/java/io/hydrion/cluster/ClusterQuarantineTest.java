@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.io.EncryptionKeys;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -167,6 +168,7 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void replicaThatIsOnlyBehind_quarantinesNothing() throws Exception {
     call(first, "SET b 1");
     call(first, "EVENT.APPEND {b}s shared");
@@ -185,6 +187,7 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void nodeThatCannotWriteTheFile_keepsItsData_untilItIsGivenUp() throws Exception {
     Hydrion replica = replicaOf(first, Map.of());
     Files.createFile(home(first)); // where the directory belongs
@@ -264,6 +267,7 @@ class ClusterQuarantineTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void files_areBoundedByAgeAndSize_exceptForTheLargestAndRenamedOnes() throws Exception {
     Files.createDirectory(home(first));
     Files.write(home(first).resolve("20000101-000000-000-reset.rdb"), new byte[1]);

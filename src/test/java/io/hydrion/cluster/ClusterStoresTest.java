@@ -315,6 +315,7 @@ class ClusterStoresTest extends TwoNodes {
 
   @ParameterizedTest
   @ValueSource(strings = {"hybrid", "disk"})
+  @Integration
   void move_takesWhatIsOnDisk(String engine) {
     call(first, "STORE.CREATE s MAXMEMORY 1mb ENGINE " + engine);
     String each = "SELECT s; EVAL for\ti=1,400\tdo\t%s\tend 1 b";
@@ -387,6 +388,7 @@ class ClusterStoresTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void leftoverKeysOfAStore_areReported_quarantined_andImportedByName() throws IOException {
     on(first, "STORE.CREATE s; STORE.CREATE gone; SELECT s; SET b 1; SELECT gone; SET b 2");
     authority.propose(new TopologyChange.Assign(slotOf("b"), id(second), true)).join();

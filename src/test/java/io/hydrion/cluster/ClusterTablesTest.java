@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.time.Duration;
@@ -36,6 +37,7 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void load_readsAllNodes_whicheverIsAsked() {
     try (Jedis client = direct(first)) {
       assertThat(call(client, "TABLE.LOAD b FROM HASHES h:*")).isEqualTo("" + HASHES);
@@ -92,6 +94,7 @@ class ClusterTablesTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void slotThatMovesAsAWhole_givesAllRowsOnce_orAnError() {
     List<Hydrion> owners = List.of(second, first);
     for (int i = 0; i < 5; i++) {

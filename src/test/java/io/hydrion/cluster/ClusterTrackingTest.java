@@ -165,6 +165,7 @@ class ClusterTrackingTest extends TwoNodes {
   }
 
   @Test
+  @Integration
   void race_whileSlotsMoveAndFeedsBreak_leavesNoStaleValue() throws Exception {
     CacheRace.run(
         proxyPort(first),

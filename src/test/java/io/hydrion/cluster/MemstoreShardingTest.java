@@ -9,6 +9,7 @@ import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Slots;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.Timeout;
  * shards within a node changes by CONFIG SET ({@code StripesTest}); see decision 126.
  */
 @Timeout(120)
+@Integration
 class MemstoreShardingTest {
   private static final int PAIRS = 20;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -104,6 +105,7 @@ class ConcurrencyTest {
   }
 
   @Test
+  @Integration
   void transactionsThatWalk_doNotDeadlockWithOthers() throws Exception {
     parallel(
         CLIENTS,
@@ -172,6 +174,7 @@ class ConcurrencyTest {
   }
 
   @Test
+  @Integration
   void noMessage_followsTheEndOfItsSubscription() throws Exception {
     String[][] commands = new String[302][];
     Arrays.fill(commands, words("PING")); // messages come while these run

@@ -159,6 +159,7 @@ class DataEncryptionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void plaintext_isMigratedOnRequest_andKeysAreRotated(String logFormat) throws IOException {
     format = logFormat;
     fill("");
@@ -200,6 +201,7 @@ class DataEncryptionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void changedByteAtTheEndOfTheLog_isCutOffOnlyByCheckLog(String logFormat) throws IOException {
     format = logFormat;
     fill(key);
@@ -224,6 +226,7 @@ class DataEncryptionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void tornTail_isCutOff_unlessThatIsForbidden(String logFormat) throws IOException {
     format = logFormat;
     fill(key);
@@ -304,6 +307,7 @@ class DataEncryptionTest {
 
   @ParameterizedTest
   @ValueSource(strings = {".events", "incr.aof", "dump.rdb"})
+  @Integration
   void damagedHeader_isNotTakenForPlaintext(String suffix) throws IOException {
     fill(key);
     Path file = find(suffix);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.engine.Engine;
 import io.hydrion.protocol.spec.CommandFlags;
 import io.hydrion.protocol.spec.CommandSpec;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.util.Bytes;
@@ -17,6 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Any argument may be large, and then lies in another buffer than its neighbors. */
+@Integration
 class DetachedArgumentsTest {
   private static final int WAITS =
       CommandFlags.BLOCKING

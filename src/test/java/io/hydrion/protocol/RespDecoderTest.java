@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import com.sun.management.ThreadMXBean;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBufUtil;
@@ -323,6 +324,7 @@ class RespDecoderTest {
   }
 
   @Test
+  @Integration
   void longLines_inSingleBytes_areReadOnce() {
     Feeder feeder = Feeder.of("*");
     for (int i = 0; i < 60_000; i++) {

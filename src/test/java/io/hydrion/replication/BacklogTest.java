@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.management.ThreadMXBean;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -79,6 +80,7 @@ class BacklogTest {
   }
 
   @Test
+  @Integration
   void positionFarBehind_readsFromDisk() throws Exception {
     backlog.diskLimit(LENGTH);
     Backlog.Position one = backlog.open(0);

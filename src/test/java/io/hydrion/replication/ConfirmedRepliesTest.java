@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.execution.session.PendingReplies;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RawSocket;
@@ -191,6 +192,7 @@ class ConfirmedRepliesTest {
   /** Whatever has been acknowledged is in the replica's log, as far as a kill -9 is concerned. */
   @ParameterizedTest
   @ValueSource(strings = {"everysec", "always"})
+  @Integration
   void killedReplica_hasWhatWasAcknowledged(String policy) throws IOException {
     start("min-replicas-sync", "1");
     Path own = Files.createDirectories(directory.resolve("own"));

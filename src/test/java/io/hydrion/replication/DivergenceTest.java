@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RawSocket;
@@ -138,6 +139,7 @@ class DivergenceTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void fullSyncs_getRarer_untilOneLasts() throws IOException {
     try (LogLines log = new LogLines(PrimaryLink.class.getName())) {
       follow("repl-timeout 3600");

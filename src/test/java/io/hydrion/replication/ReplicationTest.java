@@ -424,6 +424,7 @@ public class ReplicationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof", "wal"})
+  @Integration
   void restartedPrimary_copiesNothing(String how) throws Exception {
     int replicaPort = start(OWN);
     Path own = Files.createDirectories(directory.resolve("restarted"));
@@ -448,6 +449,7 @@ public class ReplicationTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof", "wal"})
+  @Integration
   void restartedPrimary_sendsWhatReplicaLacks(String how) throws Exception {
     int replicaPort = start(OWN);
     Path own = Files.createDirectories(directory.resolve("restarted"));
@@ -693,6 +695,7 @@ public class ReplicationTest {
   }
 
   @Test
+  @Integration
   void replicaThatIsBehind_showsOnlyPrefixesOfTheStream_whileItsLocksChange() throws Exception {
     int rounds = 30_000;
     AtomicInteger polls = new AtomicInteger();
@@ -727,6 +730,7 @@ public class ReplicationTest {
   }
 
   @Test
+  @Integration
   void replicaWithTooFewDatabases_neitherMisplacesNorConfirmsAWrite() throws Exception {
     int primaryPort = start(OWN);
     try (RawSocket primary = new RawSocket(primaryPort);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.set.SetValue;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -43,6 +44,7 @@ class CollectionModelTest extends ModelTest {
 
   /** Phases of growing and shrinking, through all encodings. */
   @Test
+  @Integration
   void set_isLikeOneOfJava() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       int range = 1 << random.nextInt(17);
@@ -104,6 +106,7 @@ class CollectionModelTest extends ModelTest {
   }
 
   @Test
+  @Integration
   void scan_showsWhatStays() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       Set<String> stay = new HashSet<>();
@@ -139,6 +142,7 @@ class CollectionModelTest extends ModelTest {
   }
 
   @Test
+  @Integration
   void random_isUniform() {
     lookUpsPerStep = 1000;
     for (int size : new int[] {3, 100, 1000, 5000}) {

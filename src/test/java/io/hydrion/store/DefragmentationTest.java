@@ -129,6 +129,7 @@ class DefragmentationTest {
 
   @ParameterizedTest
   @EnumSource
+  @Integration
   void largeValueThatHasShrunk_givesItsMemoryBack(Type type) {
     for (int i = 1; i <= 15_000; i++) {
       run(type.add, "k", i);
@@ -198,6 +199,7 @@ class DefragmentationTest {
   }
 
   @Test
+  @Integration
   void randomCommands_areUndisturbed() {
     RandomCommands commands = new RandomCommands(random.split(), true);
     TestClient other = new TestClient(engine);
@@ -225,6 +227,7 @@ class DefragmentationTest {
 
   /** Pipelines are prefetched without a lock. */
   @Test
+  @Integration
   void pipelines_whileAnotherThreadMovesEverything_readWhatWasWritten() {
     for (int i = 0; i < 5000; i++) {
       run("SET K:N V; HSET K N V", "k", i);

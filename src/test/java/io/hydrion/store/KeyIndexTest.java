@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -82,6 +83,7 @@ class KeyIndexTest {
   }
 
   @Test
+  @Integration
   void scan_whileTheTableGrowsAndShrinks_missesNothingThatStays() {
     for (int round = 0; round < TestEffort.times(60); round++) {
       elements.clear();

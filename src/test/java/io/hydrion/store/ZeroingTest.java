@@ -7,6 +7,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Fragmentation;
 import io.hydrion.memory.Span;
 import io.hydrion.memory.VirtualMemory;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import io.hydrion.testing.TestSeed;
@@ -135,6 +136,7 @@ class ZeroingTest {
     "XADD k 0-* f NEW, XTRIM k MAXLEN NUM|XDEL k NTH|XTRIM k MAXLEN NUM ACKED, XRANGE k - +",
     "ARSET k NUM NEW, ARDEL k NUM|ARSET k NUM x, ARGETRANGE k 0 20000"
   })
+  @Integration
   void slabs_haveOnlyWhatCanBeRead(String add, String changes, String read) throws Exception {
     String[] templates = changes.split("\\|");
     // Packed, in blocks, with far elements, and in an arena of the value's own.

@@ -209,6 +209,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void largeCollection_arrivesInPartsWithinTheLimitsOfARequest() throws Exception {
     Hydrion source = server("rdbcompression", "no");
     for (int i = 0; i < 100; i++) {
@@ -368,6 +369,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void diskThatFailsAtAnyCall_leavesNoBackup() throws Exception {
     Hydrion source = server();
     fill(source);
@@ -445,6 +447,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void clientsOfTheTarget_areNeitherOverwrittenNorUnnoticed() throws Exception {
     Hydrion source = server();
     call(source, "SET a 1");
@@ -480,6 +483,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void targetThatIsTooSmall_losesNoKeySilently() throws Exception {
     Hydrion source = server();
     for (int i = 0; i < 400; i++) {
@@ -498,6 +502,7 @@ class BackupTest extends Deployments {
 
   @ParameterizedTest
   @ValueSource(strings = {"noeviction", "allkeys-lru"})
+  @Integration
   void fullServer_comesBackWithTheSameMaxmemory(String policy) throws Exception {
     Hydrion source = server("maxmemory", "4mb", "maxmemory-policy", "allkeys-lru");
     for (int i = 0; i < 5000; i++) {
@@ -618,6 +623,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void stores_comeBackWithTheirNumbers_andGiveNoKeyATtl() throws IOException {
     Hydrion source = server();
     for (String store :
@@ -666,6 +672,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void storesOfACluster_comeBackInAnother_andInASingleServer() throws IOException {
     Hydrion source = cluster(2).getFirst();
     fillStores(source);
@@ -679,6 +686,7 @@ class BackupTest extends Deployments {
   }
 
   @Test
+  @Integration
   void storeThatIsTooSmall_evictsOnlyWithPermission() throws IOException {
     Hydrion source = server();
     for (int i = 0; i < 30; i++) {

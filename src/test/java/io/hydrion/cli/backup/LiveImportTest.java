@@ -176,6 +176,7 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void jsonDocuments_areSpreadOverACluster() throws Exception {
     Hydrion source = server();
     call(source, "JSON.SET a $ [1]");
@@ -187,6 +188,7 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void timeSeries_areSpreadOverACluster_unlessARuleCrossesSlots() throws Exception {
     Hydrion source = server();
     Stream.of("TS.ADD b 1 1", "TS.CREATE {a}s", "TS.CREATE {a}d")
@@ -302,6 +304,7 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void targetThatIsFullOrHasKeys_endsIt() throws Exception {
     Hydrion source = server();
     for (int i = 0; i < 400; i++) {
@@ -314,6 +317,7 @@ class LiveImportTest extends Deployments {
   }
 
   @Test
+  @Integration
   void storesOfACluster_areCopiedToAnother_andSoAreTheirChanges() throws Exception {
     Hydrion source = cluster(2).getFirst();
     fillStores(source);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.Integration;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.List;
@@ -55,6 +56,7 @@ class ClusterJsonTest {
   }
 
   @Test
+  @Integration
   void topology_isReadAsItWas() throws Exception {
     Topology topology = Topology.EMPTY;
     for (TopologyChange change : CHANGES) {

@@ -6,6 +6,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Collection;
@@ -108,6 +109,7 @@ class PlacementTest {
   }
 
   @Test
+  @Integration
   void eachNode_givesAwayItsSurplus_andSlotsMoveOnce() throws Exception {
     for (int i = 0; i < 4; i++) {
       join("node" + i, "", 1);

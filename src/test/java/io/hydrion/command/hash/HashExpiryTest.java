@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import java.io.IOException;
 import java.time.Duration;
@@ -302,6 +303,7 @@ class HashExpiryTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void cron_removesFieldsThatHaveExpired_fewAndMany() {
     int many = 100_000;
     for (int i = 0; i < many; i += 1000) {

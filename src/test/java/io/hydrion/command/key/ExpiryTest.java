@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** A million keys that are due at once go in small steps, with the lock given back in between. */
+@Integration
 class ExpiryTest {
   private static final int KEYS = 1_000_000;
   private static final int KEYS_PER_STEP = 64;
@@ -78,7 +79,6 @@ class ExpiryTest {
   }
 
   @Test
-  @Integration
   void server_whenAMillionKeysAreDueAtOnce_servesOnAndRemovesAll() {
     Config config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4").build();
     try (Hydrion server = Hydrion.start(config, clock);

@@ -3,6 +3,7 @@ package io.hydrion.command.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -42,6 +43,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_ofKeysThatStay_givesEachOnce() {
     populate(5_000);
     List<String> seen = scanAll();
@@ -69,6 +71,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_whileKeysComeAndGo_missesNothingThatStays() {
     long seed = TestSeed.get();
     Random random = new Random(seed);
@@ -97,6 +100,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_withAnyCount_looksAtNoMoreThanItsBound() {
     populate(COUNT_MAX + 2_000);
     List<String> seen = new ArrayList<>();
@@ -109,6 +113,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_matchingAHashTag_looksIntoOneSlotOnly() {
     populate(5_000);
     run("MSET", "{a}1", "v", "{a}2", "v", "{b}1", "v");
@@ -138,6 +143,7 @@ class KeysTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void randomKey_drawsAllKeysAboutEquallyOften() {
     populate(40);
     Map<String, Integer> counts = new HashMap<>();

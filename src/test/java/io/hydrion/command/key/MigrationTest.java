@@ -8,6 +8,7 @@ import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.session.NoOutput;
 import io.hydrion.execution.session.Session;
 import io.hydrion.execution.session.SessionAddresses;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.io.IOException;
@@ -83,6 +84,7 @@ class MigrationTest {
   }
 
   @Test
+  @Integration
   void manyKeys_goInBatchesOverOneConnection() {
     String[] words = new String[3 + 40];
     words[0] = "";

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -105,6 +106,7 @@ class RestoreTest {
   }
 
   @Test
+  @Integration
   void damaged_isRefusedOrMakesAWholeValue() throws Exception {
     for (int round = 0; round < TestEffort.times(150); round++) {
       build("from", TYPES.get(round % TYPES.size()), 1 + random.nextInt(30));

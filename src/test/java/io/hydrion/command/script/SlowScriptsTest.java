@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
@@ -93,6 +94,7 @@ class SlowScriptsTest {
   }
 
   @Test
+  @Integration
   void script_thatHasWritten_endsOnlyWithTheServer() throws IOException {
     slow.send("EVAL", "redis.call('set', KEYS[1], 1) " + ENDLESS, "1", "a");
     awaitBusy();
@@ -161,6 +163,7 @@ class SlowScriptsTest {
   }
 
   @Test
+  @Integration
   void script_cutShortByClose_leavesNothingInTheLog() throws IOException {
     other.call("CONFIG", "SET", "appendonly", "yes");
     await().until(() -> other.call("INFO", "persistence").contains("aof_rewrite_in_progress:0"));
@@ -185,6 +188,7 @@ class SlowScriptsTest {
   }
 
   @Test
+  @Integration
   void script_withAnEndlessReply_losesItsClientOnly() throws IOException {
     String script =
         "redis.call('set', 'a', 1) local t = {} for i = 1, 60 do t = {t, t} end return t";
@@ -201,6 +205,7 @@ class SlowScriptsTest {
   }
 
   @Test
+  @Integration
   void script_withAnEndlessReplyOnItsOwnThread_getsAnError() throws IOException {
     slow.send("EVAL", "local t, n = {}, 0 while n < 60 do t, n = {t, t}, n + 1 end return t", "0");
     assertThat(slow.reply(WAIT_MILLIS)).startsWith("-OOM the script has run");

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -146,6 +147,7 @@ class StoreCommandsTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void fullServer_sparesStoresWithALimit_andThoseThatEvictNothing() {
     Hydrion server =
         start(
@@ -305,6 +307,7 @@ class StoreCommandsTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"lz4", "zstd", "brotli"})
+  @Integration
   void compression_savesMemory_alsoAfterLoading_andShowsInNoReply(String codec) {
     Hydrion server = start("a", "store s compression " + codec);
     HydrionClient client = in(server, "s");

@@ -68,6 +68,7 @@ class StoreHitRateTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void plainCache_hasAnEstimateForMaxmemory_whichOtherStoresDoNotDisturb() {
     Hydrion server =
         start("a", "maxmemory 8mb", "maxmemory-policy allkeys-lru", "store s maxmemory 100kb");
@@ -81,6 +82,7 @@ class StoreHitRateTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void estimate_isWhatStoresOfThoseSizesHit() {
     Hydrion server = start("a", "store half maxmemory 1mb", "store twice maxmemory 4mb");
     assertThat(run(server.client(), "STORE.INFO default")).asString().doesNotContain("estimated");
@@ -120,6 +122,7 @@ class StoreHitRateTest extends StoreServers {
   /** Half of the keys have been evicted when they end, and a larger store would lose them too. */
   @ParameterizedTest
   @CsvSource({"ECHO, 0.4, 0.7", "DEL, 0, 0.01", "FLUSHDB, 0, 0.01", "expiry, 0, 0.01"})
+  @Integration
   void moreMemory_bringsNoKeyBackThatHasEnded(String end, double least, double most) {
     Hydrion server = start("a", "store s maxmemory 1mb ttl 100");
     HydrionClient client = in(server, "s");
@@ -134,6 +137,7 @@ class StoreHitRateTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void anyCommand_mayMeetASampledKey() {
     HydrionClient client = start("a", "store default maxmemory 10mb").newClient();
     RandomCommands commands = new RandomCommands(random, true);

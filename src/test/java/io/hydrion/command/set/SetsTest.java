@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -65,6 +66,7 @@ class SetsTest extends CommandTest {
 
   /** Sets of all encodings and sizes, some alike, joined in every way. */
   @Test
+  @Integration
   void algebra_agreesWithJava() {
     for (int round = 0; round < TestEffort.times(20); round++) {
       List<Set<String>> models = new ArrayList<>();
@@ -135,6 +137,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void largeSets_goThroughAllCommands_andAllMemoryComesBack() {
     long before = bytesInUse();
     List<String> members = numbered("member:", TestEffort.times(30_000));
@@ -179,6 +182,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void eviction_takesLargeSets() {
     fill("old", numbered("member:", LARGE));
     fill("older", numbered("member:", LARGE));
@@ -190,6 +194,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void pop_ofManyMembers_takesEachAtMostOnce() {
     for (int size : new int[] {10, 500, 5_000}) {
       for (int count : new int[] {1, size / 3, size / 2, size * 9 / 10, size - 1, size, size + 1}) {
@@ -208,6 +213,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void random_ofAnyCount_isUniformAndWithoutRepetition() {
     for (int size : new int[] {10, 100, TestEffort.times(200)}) {
       fill("k", numbered("m", size));
@@ -247,6 +253,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_withAnyCount_looksAtNoMoreThanItsBound_andFindsAll() {
     List<String> all = numbered("m", 5 * COUNT_MAX);
     fill("k", all);
@@ -263,6 +270,7 @@ class SetsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void scan_ofLargeMembers_endsWithTheReply() {
     String[] members = new String[20];
     Arrays.setAll(members, i -> i + "x".repeat(1 << 20));

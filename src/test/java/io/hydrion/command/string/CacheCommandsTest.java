@@ -37,6 +37,7 @@ class CacheCommandsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"yes", "no"})
+  @Integration
   void randomChanges_surviveSnapshotsAndTheLog(String preamble) {
     long seed = TestSeed.get();
     Random random = new Random(seed);

@@ -2,6 +2,7 @@ package io.hydrion.execution.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
@@ -35,6 +36,7 @@ class HeavyHittersTest {
 
   /** A hundred times as many keys as fit; each heavy one has one in 200 of all weights. */
   @Test
+  @Integration
   void top_amongManyKeys_hasTheHeavyOnes() {
     long seed = TestSeed.get();
     Random random = new Random(seed);

@@ -157,6 +157,7 @@ class TieringTest extends StoreServers {
   /** One server keeps all values on disk after each command; the other is the model. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Integration
   void randomCommands_meanTheSame_alsoDuringAFullSync(boolean isOnPrimary) {
     String tiered = "tier-every-value " + engine;
     Hydrion primary = start("a", isOnPrimary ? tiered : "hz 10");
@@ -267,6 +268,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void diskThatCannotBeWritten_refusesWrites_servesReads_andBringsNothingBack() {
     Hydrion server = startWith("", "storage-engine faulty");
     HydrionClient client = fill(server, "");
@@ -297,6 +299,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void damagedValue_isAnError_andFailsASnapshot() {
     Hydrion server = startWith("", "storage-engine faulty");
     HydrionClient client = fill(server, "");
@@ -413,6 +416,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void purge_takesDeletedValuesOutOfTheFiles() throws IOException {
     Hydrion server = startWith("");
     HydrionClient client = in(server, "s");
@@ -440,6 +444,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void snapshotThatIsPutInPlaceBeforeTheStop_isLoaded() throws IOException {
     Hydrion server = startWith("", "save 3600 1");
     HydrionClient client = fill(server, "");
@@ -465,6 +470,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void commandForMoreValuesThanFit_displacesNoOtherKeys() {
     Hydrion server =
         startWith("", "maxmemory 30mb", "maxmemory-policy allkeys-lru", "tier-memory 4mb");
@@ -596,6 +602,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void damagedFile_costsOnlyTheKeysNearTheDamage_ifTheOperatorAsks() throws IOException {
     Hydrion server = startWith("", "save 3600 1", "tier-memory 4mb");
     HydrionClient client = fill(server, "");
@@ -613,6 +620,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void damagedFile_doesNotKeepOtherKeysFromExpiring() throws IOException {
     Hydrion server = startWith("", "tier-memory 4mb");
     HydrionClient client = fill(server, " EX 100");
@@ -623,6 +631,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void replicaWhoseDiskFails_waitsForIt() {
     Hydrion primary =
         start(
@@ -654,6 +663,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void fileWithoutStores_goesToDiskWhileItIsLoaded() {
     Hydrion plain = start("a");
     IntStream.range(0, KEYS).forEach(i -> run(plain.client(), "SET key-" + i + " " + value(i)));
@@ -674,6 +684,7 @@ class TieringTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void engine_canBeChanged() {
     Hydrion server = startWith("");
     HydrionClient client = fill(server, "");

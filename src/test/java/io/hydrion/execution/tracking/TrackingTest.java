@@ -13,6 +13,7 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.testing.CacheRace;
 import io.hydrion.testing.CachingClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSocket;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.TrackingArgs;
@@ -324,6 +325,7 @@ class TrackingTest {
 
   @ParameterizedTest
   @CsvSource({"100, 1", "0, 100000"})
+  @Integration
   void fullTable_invalidatesWhatItDrops(int keysMax, int nameLength) throws IOException {
     run("CONFIG SET maxmemory 64mb tracking-table-max-keys " + keysMax);
     CachingClient client = client("");
@@ -378,6 +380,7 @@ class TrackingTest {
   }
 
   @Test
+  @Integration
   void race_withALogFlushesAndEvictions_leavesNoStaleValue() throws Exception {
     server = start("appendonly", "yes", "appendfsync", "always", "maxmemory-policy", "allkeys-lru");
     List<String> disturbances =

@@ -3,6 +3,7 @@ package io.hydrion.module.json;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -72,6 +73,7 @@ class JsonReadersTest {
   }
 
   @Test
+  @Integration
   void longString_isTheSame_whereverItIsCut() {
     for (int before = 0; before < 24; before++) {
       String start = "x".repeat(StringCutter.PART * (before % 12 == 0 ? 2 : 1) - before);

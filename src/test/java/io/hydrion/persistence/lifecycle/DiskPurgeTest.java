@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.replication.FakeReplica;
 import io.hydrion.testing.DataFiles;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
@@ -130,6 +131,7 @@ class DiskPurgeTest {
 
   @ParameterizedTest
   @CsvSource({"aof, false", "wal, false", "aof, true", "wal, true"})
+  @Integration
   void purge_leavesNoMarker(String format, boolean isEncrypted) throws IOException {
     String key = isEncrypted ? TestKeys.write(other.resolve("key"), 1).toString() : "";
     disk = isEncrypted ? new EncryptedDisk(disk, TestKeys.of(1)) : disk;
@@ -309,6 +311,7 @@ class DiskPurgeTest {
   }
 
   @Test
+  @Integration
   void fullSyncThatHasBegun_isWaitedFor() throws IOException {
     try (Hydrion server = start("repl-timeout", "600");
         RawSocket caller = new RawSocket(server.port())) {
@@ -355,6 +358,7 @@ class DiskPurgeTest {
   }
 
   @Test
+  @Integration
   void zeroing_leavesARunningSnapshotIntact() {
     String digest;
     try (Hydrion server = start("secure-delete", "yes", "rdb-key-save-delay", "20000")) {
@@ -410,6 +414,7 @@ class DiskPurgeTest {
   /** Each call of the disk fails in turn; then the power is cut. */
   @ParameterizedTest
   @ValueSource(strings = {"aof", "wal"})
+  @Integration
   void faultAnywhere_givesNoFalseOk_andLosesNothing(String format) {
     String[] settings = {"appendonly", "yes", "appendfsync", "always", "log-format", format};
     int errors = 0;

@@ -198,6 +198,7 @@ class DurabilityTest {
     "wal, always, Input/output error",
     "wal, everysec, No space left on device"
   })
+  @Integration
   void fault_ofAnyCall_losesNothingAcknowledged_andIsOvercome(
       String format, String fsync, String text) throws Exception {
     Random random = new Random(TestSeed.get());
@@ -285,6 +286,7 @@ class DurabilityTest {
 
   @ParameterizedTest
   @CsvSource({"aof, false", "wal, false", "aof, true"})
+  @Integration
   void powerCut_underAlways_losesNothing(String format, boolean isEncrypted) throws Exception {
     cutPower(format, "always", isEncrypted);
   }
@@ -308,6 +310,7 @@ class DurabilityTest {
 
   @ParameterizedTest
   @CsvSource({"aof, always", "wal, everysec"})
+  @Integration
   void encrypted_faults_loseNothingAcknowledged(String format, String fsync) throws Exception {
     keyFile = TestKeys.write(directory.resolve("key"), 1).toString();
     fault_ofAnyCall_losesNothingAcknowledged_andIsOvercome(

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A snapshot of values that are written last, while clients change them. */
+@Integration
 class LargeValuesSavingTest {
   private static final int CHANGES = 400;
   private static final int ELEMENTS = 20_000;

@@ -54,6 +54,7 @@ class SavingTest {
   }
 
   @Test
+  @Integration
   void snapshot_ofAnyMoment_hasTheKeysOfThatMoment() throws Exception {
     long seed = TestSeed.get();
     SplittableRandom random = new SplittableRandom(seed);

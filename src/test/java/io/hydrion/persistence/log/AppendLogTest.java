@@ -9,6 +9,7 @@ import io.hydrion.persistence.log.LogDirectory.LoadOptions;
 import io.hydrion.persistence.log.LogModel.Found;
 import io.hydrion.persistence.log.LogModel.TestClock;
 import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -309,6 +310,7 @@ class AppendLogTest {
   /** Several appenders on a real disk, with syncs and rewrites meanwhile. */
   @ParameterizedTest
   @ValueSource(strings = {"wal ALWAYS", "wal EVERYSEC", "aof ALWAYS", "aof EVERYSEC", "aof NO"})
+  @Integration
   void manyAppenders_allIsThereInOrder(String kind, @TempDir Path dir) throws Exception {
     int threads = 4;
     int each = 5_000;

@@ -2,6 +2,7 @@ package io.hydrion.persistence.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.testing.TestEffort;
@@ -55,6 +56,7 @@ class LogCrashTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Integration
   void encrypted_powerCuts_kills_andFailingCalls(boolean isWal) {
     for (long seed = TestSeed.get(); seed < TestSeed.get() + runCount; seed++) {
       Random random = new Random(~seed);

@@ -520,6 +520,7 @@ class RdbFileTest {
   }
 
   @Test
+  @Integration
   void samples_areReadAndWrittenAgain() throws IOException {
     for (int round = 0; round < TestEffort.times(6); round++) {
       RdbSamples samples = new RdbSamples(random);
@@ -644,6 +645,7 @@ class RdbFileTest {
   }
 
   @Test
+  @Integration
   void mutations_areRefusedOrRead() throws IOException {
     int rounds = TestEffort.times(5_000);
     long start = System.nanoTime();

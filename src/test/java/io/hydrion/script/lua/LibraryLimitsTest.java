@@ -3,6 +3,7 @@ package io.hydrion.script.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.Integration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -41,6 +42,7 @@ class LibraryLimitsTest {
         "string.find(string.rep('a', 4e6), string.rep('a', 2e6) .. 'b', 1, true)",
         "table.insert({}, -2^31, 1)"
       })
+  @Integration
   void interrupt_longCall_endsIt(String call) {
     killSoon(0);
     assertThatThrownBy(() -> run(call)).isInstanceOf(Killed.class);
@@ -58,6 +60,7 @@ class LibraryLimitsTest {
         "(function() local t = {} for i = 1, 1000 do"
             + " t[i] = cjson.decode('[' .. string.rep('[],', 1e5) .. '1]') end end)()"
       })
+  @Integration
   void run_hugeResult_isRefused(String call) {
     assertThatThrownBy(() -> run("return " + call)).isInstanceOf(LuaError.class);
     assertThat(run("return #string.rep('x', 10)")).isEqualTo(10.0);

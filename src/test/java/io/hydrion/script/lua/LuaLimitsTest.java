@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.script.lua.stdlib.BaseLibrary;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
@@ -107,6 +108,7 @@ class LuaLimitsTest {
         "local t = {} for i = 1, 1e9 do t[i] = coroutine.wrap(function() coroutine.yield() end)"
             + " t[i]() end"
       })
+  @Integration
   void run_programThatKeepsAll_runsOutOfMemory(String source) {
     assertThatThrownBy(() -> run(source))
         .isInstanceOf(LuaError.class)
@@ -116,6 +118,7 @@ class LuaLimitsTest {
   }
 
   @Test
+  @Integration
   void run_programThatDropsWhatItHeld_hasMemoryAgain() {
     String source =
         "for i = 1, 4 do assert(not pcall(function() local t while true do t = {t} end end)) end"
@@ -124,6 +127,7 @@ class LuaLimitsTest {
   }
 
   @Test
+  @Integration
   void run_programThatKeepsNothing_hasMemory() {
     assertThat(run("local n = 0 for i = 1, 3e6 do n = n + #('key' .. i) end return n"))
         .isEqualTo(28888896.0);

@@ -14,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Numbers as texts and back, compared with what {@code lua5.1} says. */
+@Integration
 class LuaNumbersTest {
   @ParameterizedTest
   @CsvSource({
@@ -59,7 +60,6 @@ class LuaNumbersTest {
   }
 
   @Test
-  @Integration
   void put_isWhatRealLuaSays() throws Exception {
     long seed = TestSeed.get();
     Random random = new Random(seed);
@@ -125,7 +125,6 @@ class LuaNumbersTest {
   }
 
   @Test
-  @Integration
   void parse_readsWhatRealLuaReads() throws Exception {
     long seed = TestSeed.get();
     Random random = new Random(seed);

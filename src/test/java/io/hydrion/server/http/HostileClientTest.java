@@ -108,6 +108,7 @@ class HostileClientTest {
   }
 
   @Test
+  @Integration
   void popOfManyShortMembersBeyondTheLimit_removesNothing() {
     try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
       http.server.client().call("EVAL", "for i=1,150000 do redis.call('sadd','a','m'..i) end", "0");
@@ -342,6 +343,7 @@ class HostileClientTest {
 
   /** With one of these numbers, the end of the request is what fills the queue of Vert.x. */
   @Test
+  @Integration
   void grpcCallThatEndsWhileItsBatchesWait_isAnswered() throws IOException {
     try (LoggedFaults faults = new LoggedFaults();
         HttpServerFixture own = new HttpServerFixture()) {

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestPorts;
@@ -161,6 +162,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
+  @Integration
   void outputBuffer_beyondTheSoftLimit_closesTheClientWhenItsTimeIsOver() throws Exception {
     start("client-output-buffer-limit normal 0 1mb 10");
     storeBig();
@@ -308,6 +310,7 @@ class ConnectionLimitsTest {
   }
 
   @Test
+  @Integration
   void timeout_closesSilentClientsOnly() throws Exception {
     start("timeout 100");
     try (WireClient silent = connect();
@@ -431,6 +434,7 @@ class ConnectionLimitsTest {
 
   @ParameterizedTest
   @CsvSource({"SET, +OK", "EVENT.APPEND, *2"})
+  @Integration
   void largeRequestsBeyondWorkMemory_waitInsteadOfBeingClosed(
       String command, String reply, @TempDir Path directory) throws Exception {
     start(

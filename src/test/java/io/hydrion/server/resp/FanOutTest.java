@@ -8,6 +8,7 @@ import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.execution.session.ClientOutput;
 import io.hydrion.execution.session.Session;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -81,6 +82,7 @@ class FanOutTest {
   }
 
   @Test
+  @Integration
   void manySubscribers_areChargedOnce() throws IOException {
     publisher.configSet("maxmemory-clients", "100mb");
     subscribe(30);

@@ -9,6 +9,7 @@ import io.hydrion.config.Config;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.NoMemoryException;
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -86,6 +87,7 @@ class LargeArgumentsTest {
     "true, log-format wal",
     "true, encryption-key-file KEY"
   })
+  @Integration
   void pipelineThatArrivesInAnyPieces_isStoredLoggedAndReplicated(boolean isNative, String setting)
       throws IOException {
     EncryptionKeys.generate(directory.resolve("key"));
@@ -152,6 +154,7 @@ class LargeArgumentsTest {
   }
 
   @Test
+  @Integration
   void replicas_passLargeValuesOn_whileTheyAreOverwritten() throws IOException {
     start(true, "repl-backlog-size 128kb", "repl-diskless-sync-delay 0");
     try (Hydrion first = startReplica(server);
@@ -239,6 +242,7 @@ class LargeArgumentsTest {
         "DEL k",
         "FLUSHALL"
       })
+  @Integration
   void replyThatIsBeingSent_keepsItsValue(String change) throws IOException {
     start(true);
     String value = "\0".repeat(16 * MB);

@@ -56,6 +56,7 @@ class TurnsTest {
   }
 
   @Test
+  @Integration
   void endlessMessages_letOthersBetween() throws Exception {
     AtomicBoolean isOver = new AtomicBoolean();
     try (WireClient subscriber = connect();

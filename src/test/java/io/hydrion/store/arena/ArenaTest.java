@@ -3,6 +3,7 @@ package io.hydrion.store.arena;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Buffers;
 import java.nio.ByteBuffer;
@@ -64,6 +65,7 @@ class ArenaTest {
   }
 
   @Test
+  @Integration
   void allocate_aBlockOfEverySizeClass_noneOverlap() {
     List<Block> blocks = new ArrayList<>();
     for (int round = 0; round < 3; round++) {
@@ -91,6 +93,7 @@ class ArenaTest {
   }
 
   @Test
+  @Integration
   void dedicatedBlocks_giveTheirChunkBack() {
     Block small = allocate(8, (byte) 1);
     long reserved = arena.reservedBytes();

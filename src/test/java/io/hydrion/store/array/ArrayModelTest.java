@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -16,6 +17,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /** Arrays beside sorted maps of Java, at random. */
+@Integration
 class ArrayModelTest extends ModelTest {
   private static final int KINDS = 5;
 

@@ -6,6 +6,7 @@ import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.Partition;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Hashes whose fields expire beside plain maps, at random, through both encodings. */
+@Integration
 class HashExpiryModelTest extends ModelTest {
   private record Field(String value, long expireAt) {}
 

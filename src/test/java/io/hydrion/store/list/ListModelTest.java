@@ -7,6 +7,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -44,6 +45,7 @@ class ListModelTest extends ModelTest {
   }
 
   @Test
+  @Integration
   void list_isLikeOneOfJava() {
     int[] fills = {-2, -2, -1, -5, 1, 2, 7, 128, 0, -3};
     for (int round = 0; round < TestEffort.times(8); round++) {
@@ -217,6 +219,7 @@ class ListModelTest extends ModelTest {
 
   /** A list that is filled and emptied over and over stays as small as what is in it asks for. */
   @Test
+  @Integration
   void memory_isBoundedByTheElements() {
     lookUpsPerStep = 1000;
     ByteBuffer a = ByteBuffer.wrap(Bytes.of("0123456789"));

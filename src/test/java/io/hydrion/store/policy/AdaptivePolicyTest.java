@@ -87,6 +87,7 @@ class AdaptivePolicyTest implements EvictionPolicy.Store {
   }
 
   @Test
+  @Integration
   void hotKeys_outlastAScan_butNotForEver() {
     IntStream.range(0, 200).forEach(round -> useAll(100, KB));
     scan(5 * HEADROOM);

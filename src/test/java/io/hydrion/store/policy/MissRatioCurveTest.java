@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import io.hydrion.store.Partition;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -56,6 +57,7 @@ class MissRatioCurveTest {
   }
 
   @Test
+  @Integration
   void sample_isBounded_andGrowsAgainWhenFewerKeysFit() {
     read(600_000, 1, 400_000, 40);
     assertThat(curve.memory()).isBetween(100_000L, 262_144L);

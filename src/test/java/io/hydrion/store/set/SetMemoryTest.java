@@ -14,6 +14,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
@@ -143,6 +144,7 @@ class SetMemoryTest {
   }
 
   @Test
+  @Integration
   void copies_ofAnySize_areEqualAndGoAlone() {
     for (int size : SIZES) {
       for (boolean sameShard : new boolean[] {true, false}) {
@@ -166,6 +168,7 @@ class SetMemoryTest {
   }
 
   @Test
+  @Integration
   void moves_toAnotherNameOrDatabase_takeAllAlong() {
     for (int size : SIZES) {
       for (int way = 0; way < 3; way++) {
@@ -193,6 +196,7 @@ class SetMemoryTest {
   }
 
   @Test
+  @Integration
   void drafts_becomeTheValueOfAKey_orAreForgotten() {
     for (int size : SIZES) {
       for (int replaced : SIZES) {

@@ -8,6 +8,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.ByteRanges;
@@ -70,6 +71,7 @@ class StreamModelTest extends ModelTest {
   }
 
   @Test
+  @Integration
   void stream_isLikeMapsOfJava() {
     for (int round = 0; round < TestEffort.times(6); round++) {
       int shape = random.nextInt(4);

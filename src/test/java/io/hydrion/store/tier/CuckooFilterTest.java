@@ -2,6 +2,7 @@ package io.hydrion.store.tier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.SplittableRandom;
@@ -13,6 +14,7 @@ class CuckooFilterTest {
   private final CuckooFilter filter = new CuckooFilter();
 
   @Test
+  @Integration
   void growing_keepsItemsBelowFourBytes_andFalsePositivesBelowOnePercent() {
     for (int items = 1; items <= 1_000_000; items++) {
       filter.add(random.nextLong());

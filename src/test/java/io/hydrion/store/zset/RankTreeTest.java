@@ -8,12 +8,14 @@ import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -99,6 +101,7 @@ class RankTreeTest {
   }
 
   @Test
+  @Integration
   void tree_isLikeASortedList() {
     for (int round = 0; round < TestEffort.times(1); round++) {
       int kind = round % 4;
@@ -126,6 +129,7 @@ class RankTreeTest {
   }
 
   @Test
+  @Integration
   void insert_inOrder() {
     for (int i = 0; i < 100_000; i++) {
       insert(new Item("m", i));
@@ -170,6 +174,7 @@ class RankTreeTest {
   }
 
   @Test
+  @Integration
   void build_fillsTheLeaves() {
     for (int n = 0; n < 30_000; n = n < 300 ? n + 1 : n * 5 / 4) {
       RankTreeBuilder builder = new RankTreeBuilder(tree, parts, n);
@@ -221,9 +226,9 @@ class RankTreeTest {
       assertThat(tree.address()).isEqualTo(blocks.get(item));
       double bound = item.score + (random.nextInt(3) - 1) * random.nextDouble();
       assertThat(tree.countBelow(bound, false))
-          .isEqualTo(model.headSet(new Item("", bound), false).size());
+          .isEqualTo(countBelow(items, new Item("", bound), false));
       assertThat(tree.countBelow(bound, true))
-          .isEqualTo(model.headSet(new Item("\u00ff", bound), true).size());
+          .isEqualTo(countBelow(items, new Item("\u00ff", bound), true));
     }
     if (items.getFirst().score == items.getLast().score) {
       ByteBuffer text = ByteBuffer.wrap(Bytes.of(items.get(random.nextInt(items.size())).member));
@@ -232,6 +237,12 @@ class RankTreeTest {
       assertThat(tree.countBelow(text, 0, text.capacity(), false)).isEqualTo(rank);
       assertThat(tree.countBelow(text, 0, text.capacity(), true)).isEqualTo(rank + 1);
     }
+  }
+
+  /** The size of a head set, without a walk through all of its items. */
+  private static int countBelow(List<Item> sorted, Item bound, boolean isInclusive) {
+    int found = Collections.binarySearch(sorted, bound, ORDER);
+    return found < 0 ? -found - 1 : found + (isInclusive ? 1 : 0);
   }
 
   /** The number of entries below a node. */

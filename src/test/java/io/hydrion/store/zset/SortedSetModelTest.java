@@ -9,6 +9,7 @@ import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Buffers;
 import io.hydrion.util.Bytes;
@@ -68,6 +69,7 @@ class SortedSetModelTest extends ModelTest {
   }
 
   @Test
+  @Integration
   void set_isLikeAMapOfJava() {
     for (int round = 0; round < TestEffort.times(4); round++) {
       int range = 1 << random.nextInt(17);

@@ -3,6 +3,7 @@ package io.hydrion.util.io;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.testing.TestEffort;
@@ -71,6 +72,7 @@ class EncryptedDiskTest {
   }
 
   @Test
+  @Integration
   void writesTruncationsAndReads_behaveAsOnAPlainFile() throws IOException {
     byte[] model = {};
     Disk.Output out = disk().create(FILE);
@@ -107,6 +109,7 @@ class EncryptedDiskTest {
   }
 
   @Test
+  @Integration
   void powerCut_leavesAPrefixWithAllThatWasSynced() throws IOException {
     for (int run = 0; run < runCount; run++) {
       raw = new SimulatedDisk(random);

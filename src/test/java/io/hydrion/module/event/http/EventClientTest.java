@@ -18,6 +18,7 @@ import io.hydrion.module.event.client.EventClient;
 import io.hydrion.module.event.store.EventStore;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.EventFiles;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestPorts;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -221,6 +222,7 @@ class EventClientTest {
   }
 
   @Test
+  @Integration
   void append_byGrpc_ofMoreThanFitsAnywhere_waitsItsTurn() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture();
         EventClient client = EventClient.open(uri("grpc", http.server.httpPort()))) {
@@ -393,6 +395,7 @@ class EventClientTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"http", "grpc"})
+  @Integration
   void longestEvent_isAppendedAndRead(String scheme) {
     try (HttpServerFixture http = new HttpServerFixture();
         EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {

@@ -7,6 +7,7 @@ import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
@@ -111,6 +112,7 @@ class EventSubscriptionsTest {
   }
 
   @Test
+  @Integration
   void subscribe_whileOthersAppend_hasNoGapAndNoDuplicate() throws Exception {
     int count = 3000;
     Thread appending =

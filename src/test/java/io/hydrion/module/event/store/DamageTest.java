@@ -11,6 +11,7 @@ import io.hydrion.module.event.SyncPolicy;
 import io.hydrion.module.event.segment.DiskHealth;
 import io.hydrion.module.event.segment.EventRepair;
 import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.util.Bytes;
@@ -55,6 +56,7 @@ class DamageTest {
 
   @ParameterizedTest
   @CsvSource({"1, true", "1, false", "30, true", "30, false"})
+  @Integration
   void anyByteOfAnEvent_costsOnlyThatEvent(int later, boolean hasIndex) throws IOException {
     test.append("hit", "first");
     test.append("well", "0");

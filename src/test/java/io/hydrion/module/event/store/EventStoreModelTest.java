@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.io.IOException;
@@ -30,6 +31,7 @@ class EventStoreModelTest {
   }
 
   @Test
+  @Integration
   void encrypted_losesNothingThatWasPromised() {
     run(true, false, true);
     run(true, true, true);

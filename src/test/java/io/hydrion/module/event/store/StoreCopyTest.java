@@ -9,6 +9,7 @@ import io.hydrion.module.event.AppendResult;
 import io.hydrion.module.event.Selection;
 import io.hydrion.module.event.StoredSnapshot;
 import io.hydrion.module.event.SyncPolicy;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -122,6 +123,7 @@ class StoreCopyTest {
 
   /** A file that had nothing but old snapshots leaves a hole in the positions. */
   @Test
+  @Integration
   void copy_ofWhatWasScavenged_mayHaveLongHoles() throws IOException {
     TestStore first = TestStore.open();
     first.openLarge();

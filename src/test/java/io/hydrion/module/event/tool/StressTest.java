@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
+import io.hydrion.testing.Integration;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -34,6 +35,7 @@ class StressTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"http", "grpc", "resp"})
+  @Integration
   void load_isReportedAndRemoved(String protocol) {
     Config config =
         Config.builder()

@@ -8,6 +8,7 @@ import io.hydrion.HydrionClient;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.util.Bytes;
 import java.util.Collections;
@@ -70,6 +71,7 @@ class JsonValueTest extends StoreServers {
         "aof-use-rdb-preamble no",
         "tier-every-value disk"
       })
+  @Integration
   void changesAroundARewrite_surviveARestart(String directive) {
     Object digest;
     try (Hydrion server = start("a", "appendonly yes", directive)) {
@@ -181,6 +183,7 @@ class JsonValueTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void amplification_isRefused() {
     HydrionClient client = start("a").client();
     String large = "x".repeat(200_000);
@@ -200,6 +203,7 @@ class JsonValueTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void documents_countTowardsMaxmemory_andNoneEmptiesTheCache() {
     HydrionClient client = start("a", "maxmemory 6mb", "maxmemory-policy allkeys-lru").client();
     fill(client);

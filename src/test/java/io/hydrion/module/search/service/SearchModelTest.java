@@ -34,6 +34,7 @@ class SearchModelTest extends SearchServers {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Integration
   void queries_agreeWithAScan_underWritesExpiryFlushesAndRestarts(boolean isJson) {
     Random random = new Random(TestSeed.get());
     Hydrion[] server = {start("a", "appendonly yes")};

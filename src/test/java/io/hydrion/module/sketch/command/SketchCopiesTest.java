@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LoggedCommands;
 import io.hydrion.testing.RandomSketches;
 import io.hydrion.testing.StoreServers;
@@ -123,6 +124,7 @@ class SketchCopiesTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void snapshot_hasTheValuesOfItsBeginning() {
     Hydrion server = start("a", "rdb-key-save-delay 20000");
     HydrionClient client = server.client();

@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.sql.Duck;
 import io.hydrion.module.table.sql.Sql;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.time.Clock;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -42,6 +43,7 @@ class AnalyticsTest {
   /** Many groups are merged in partitions, and few at once. */
   @ParameterizedTest
   @ValueSource(ints = {3, 10_000})
+  @Integration
   void statistics_areTheSameOnSeveralThreads(int groups) {
     String sql =
         "SELECT MEDIAN(id), STDDEV(id), VAR_POP(DISTINCT id % 7), STRING_AGG(DISTINCT id % 11),"
@@ -69,6 +71,7 @@ class AnalyticsTest {
 
   /** Row by row, each of these would take 10^10 steps. */
   @Test
+  @Integration
   void wideFrames_takeNoQuadraticTime() {
     String sql =
         "SELECT COUNT(*) FROM (SELECT id, MAX(id) OVER w AS m, AVG(id) OVER w AS a, VAR_POP(id)"
@@ -91,6 +94,7 @@ class AnalyticsTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"SELECT MEDIAN(id) FROM t", "SELECT STRING_AGG('a', ?) FROM t WHERE id < 100"})
+  @Integration
   void keptValues_countAsMemory(String sql) {
     Query small = new Query(Runnable::run, 1, 1 << 20, Long.MAX_VALUE, Clock.system());
     String[] separator = sql.contains("?") ? new String[] {"-".repeat(20_000)} : new String[0];

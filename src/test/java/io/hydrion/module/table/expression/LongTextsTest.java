@@ -8,6 +8,7 @@ import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.Scratch;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.util.Locale;
 import java.util.concurrent.CancellationException;
@@ -43,6 +44,7 @@ class LongTextsTest {
         "STRPOS(s, 'y')",
         "REGEXP_MATCHES(s, 'y')"
       })
+  @Integration
   void functions_stopWithinABatch(String expression) {
     Runnable cancelled =
         () -> {
@@ -73,6 +75,7 @@ class LongTextsTest {
         "REPLACE(s, 'x', 'y')",
         "REGEXP_REPLACE(s, 'x', 'y')"
       })
+  @Integration
   void results_countAsMemory(String expression) {
     Scratch scratch = new Scratch(new MemoryTracker((ROWS - 1L) * LENGTH), ROWS, () -> {});
     assertThatThrownBy(() -> evaluate(expression, scratch)).hasMessageContaining("bytes of memory");

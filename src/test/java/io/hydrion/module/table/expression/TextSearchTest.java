@@ -3,10 +3,12 @@ package io.hydrion.module.table.expression;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Integration
 class TextSearchTest {
   private static final byte[] TEXT = Bytes.of("a".repeat(1_000_000));
 

@@ -14,6 +14,7 @@ import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -320,6 +321,7 @@ class ArrowTest {
   }
 
   @Test
+  @Integration
   void damagedStream_isRefusedOrHarmless() throws IOException {
     long seed = TestSeed.get();
     Random random = new Random(seed);

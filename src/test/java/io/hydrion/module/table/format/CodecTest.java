@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -56,6 +57,7 @@ public class CodecTest {
 
   @ParameterizedTest
   @EnumSource
+  @Integration
   void damagedData_areErrors_orOtherData(Codec codec) {
     long seed = TestSeed.get();
     Random random = new Random(seed);

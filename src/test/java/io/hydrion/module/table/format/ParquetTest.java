@@ -65,6 +65,7 @@ class ParquetTest {
     "brotli, V1, 300",
     "uncompressed, V2, 0"
   })
+  @Integration
   void file_hasTheValuesOfItsCsv(String codec, String version, int rows) throws Exception {
     String query = ALL_TYPES + " FROM range(" + rows + ") t(i)";
     String options = "ROW_GROUP_SIZE 20000, COMPRESSION " + codec + ", PARQUET_VERSION " + version;
@@ -139,6 +140,7 @@ class ParquetTest {
   }
 
   @Test
+  @Integration
   void bomb_isStoppedByTheMemoryOfQueries() throws Exception {
     byte[] file = write("SELECT repeat('x', 20000000) AS v", "COMPRESSION zstd");
     assertThat(file.length).isLessThan(10_000);

@@ -12,6 +12,7 @@ import io.hydrion.module.table.TableTest;
 import io.hydrion.module.table.data.MemoryTracker;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -59,6 +60,7 @@ class TableCodecTest {
 
   /** RESTORE takes any bytes with a matching checksum, so the reader itself must notice. */
   @Test
+  @Integration
   void damagedBytes_areRefusedOrHarmless() throws IOException {
     long seed = TestSeed.get();
     Random random = new Random(seed);

@@ -13,6 +13,7 @@ import io.hydrion.module.table.cpu.Query;
 import io.hydrion.module.table.cpu.Result;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Vector;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.time.Clock;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /** Random plans over random rows mean the same to the engine and to the interpreter. */
+@Integration
 public class PlanTest {
   private final int runCount = TestEffort.times(3);
   private static final int PLANS = 25;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
 import java.util.ArrayList;
 import java.util.List;
@@ -165,6 +166,7 @@ class CacheTablesTest extends StoreServers {
 
   @ParameterizedTest
   @ValueSource(strings = {"hybrid", "disk"})
+  @Integration
   void coldHashes_areRead_andStayOnDisk(String engine) {
     run(client, "HSET elsewhere n 1");
     run(client, "STORE.CREATE s MAXMEMORY 2mb POLICY allkeys-lru ENGINE " + engine);

@@ -6,6 +6,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.LoggedCommands;
 import io.hydrion.testing.StoreServers;
 import java.io.IOException;
@@ -209,6 +210,7 @@ class SqlChangesTest extends StoreServers {
   }
 
   @Test
+  @Integration
   void concurrentWriters_loseNoUpdate() {
     check(client, "CONFIG SET appendonly no", "OK");
     sql("n", "CREATE TABLE n AS SELECT CAST(0 AS BIGINT) AS id");

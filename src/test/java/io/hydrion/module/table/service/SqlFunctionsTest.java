@@ -6,6 +6,7 @@ import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -209,6 +210,7 @@ class SqlFunctionsTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void replacement_thatIsTooLong_isRefused() {
     assertThat(sql("SELECT REGEXP_REPLACE(?, '', ?, 'g')", "a".repeat(100), "b".repeat(1 << 20)))
         .asString()

@@ -7,6 +7,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -185,6 +186,7 @@ class TableChangesTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void randomChanges_areThoseOfAList() throws IOException {
     long seed = TestSeed.get();
     Model model = new Model(new Random(seed));
@@ -221,6 +223,7 @@ class TableChangesTest extends CommandTest {
   }
 
   @Test
+  @Integration
   void replica_hasTheSameTables_alsoAfterARestart() throws IOException {
     long seed = TestSeed.get();
     Path own = Files.createDirectory(directory.resolve("replica"));
@@ -293,6 +296,7 @@ class TableChangesTest extends CommandTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3000, 20_000}) // in the tail, and in an encoded group
+  @Integration
   void deletingMostRows_freesThem_alsoOnAReplicaAndAfterARestart(int size) throws IOException {
     Model model = new Model(new Random(1));
     Path own = Files.createDirectory(directory.resolve("replica"));

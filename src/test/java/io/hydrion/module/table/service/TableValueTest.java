@@ -100,6 +100,7 @@ class TableValueTest {
   }
 
   @Test
+  @Integration
   void replica_followsChangesDuringAndAfterItsFullSync() {
     try (Hydrion primary = start();
         Hydrion replica =

@@ -7,6 +7,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Times;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The queries of {@code analyst-queries.sql}, which both engines get word for word. */
+@Integration
 class AnalystQueriesTest {
   private static final long NEW_YEAR = LocalDate.of(2024, 1, 1).toEpochDay();
   private static final int CUSTOMERS = 30;

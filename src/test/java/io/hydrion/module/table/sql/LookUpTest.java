@@ -16,6 +16,7 @@ import io.hydrion.module.table.data.Vector;
 import io.hydrion.module.table.plan.Plan;
 import io.hydrion.module.table.plan.Plan.Scan;
 import io.hydrion.module.table.sql.text.Parameterized;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.nio.charset.StandardCharsets;
@@ -110,6 +111,7 @@ class LookUpTest {
   }
 
   @Test
+  @Integration
   void awkwardValues_changeNoAnswerAndNoError() {
     for (Column column : SCHEMA.columns()) {
       for (String value : AWKWARD) {
@@ -120,6 +122,7 @@ class LookUpTest {
   }
 
   @Test
+  @Integration
   void randomLookUps_changeNoAnswerAndNoError() {
     int statements = TestEffort.times(300);
     int compared = 0;

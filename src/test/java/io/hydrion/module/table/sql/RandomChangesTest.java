@@ -7,6 +7,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.StoreServers;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
@@ -22,6 +23,7 @@ import java.util.StringJoiner;
 import org.junit.jupiter.api.Test;
 
 /** Random statements change a server's tables as they change those of DuckDB. */
+@Integration
 class RandomChangesTest extends StoreServers {
   private static final List<String> TYPES =
       List.of(

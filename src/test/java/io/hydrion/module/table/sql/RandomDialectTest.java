@@ -7,6 +7,7 @@ import io.hydrion.module.table.Schema;
 import io.hydrion.module.table.Table;
 import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Random queries as people write them: without brackets and quotes, and with names that collide.
  * Either engine may refuse one, but where both answer, the answers must be equal.
  */
+@Integration
 class RandomDialectTest {
   /**
    * Each line adds alternatives to a rule. The first alternative of a rule ends the recursion. Ties

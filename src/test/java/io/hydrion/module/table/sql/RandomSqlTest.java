@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.expression.RowFunction;
 import io.hydrion.module.table.expression.RowFunctions;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -32,11 +33,13 @@ class RandomSqlTest {
   private static final List<String> TABLES = List.of("q", "q1", "dt", "dt1", "ct1");
 
   @Test
+  @Integration
   void queries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(30, RandomSql::query, random -> anyTypes(random, 0, 1, 40, 150, 2500));
   }
 
   @Test
+  @Integration
   void functions_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(40, RandomSql::functions, random -> anyTypes(random, 20, 20, 20));
   }
@@ -94,6 +97,7 @@ class RandomSqlTest {
           BOOLEAN > true,T,Yes,y,1,FALSE,f,no,N,0,on,2,01 ,,␣
           DATE;TIMESTAMP > ,␣ 2024-02-29,2023-02-29,2024/1/5,24-1-5,2024␣1␣5,2024.1.5,2024-1/5,20240105 ,x,T,␣10,␣1:2,T10:05:06,␣␣23:59:59.1234567,␣24:00:00,␣24:00:01,␣10:60,␣1:2:3Z,␣1:2:3.␣UTC,T1:2:3+00:00␣
           """)
+  @Integration
   void castsOfTexts_haveTheAnswersOfDuckDb(String types, String form)
       throws IOException, SQLException {
     Random random = new Random(TestSeed.get());
@@ -127,11 +131,13 @@ class RandomSqlTest {
   }
 
   @Test
+  @Integration
   void framesAndStatistics_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(30, RandomSql::analytics, random -> anyTypes(random, 1, 9, 60, 400));
   }
 
   @Test
+  @Integration
   void correlatedSubqueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     compare(50, RandomSql::correlated, random -> integers(random, 0, 1, 4, 7, 9));
   }

@@ -11,6 +11,7 @@ import io.hydrion.module.table.data.TableException;
 import io.hydrion.module.table.data.Type;
 import io.hydrion.module.table.data.ValueText;
 import io.hydrion.module.table.plan.Plan.Scan;
+import io.hydrion.testing.Integration;
 import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
@@ -319,6 +320,7 @@ class SqlTest {
 
   @Test
   @Timeout(120)
+  @Integration
   void statementsWithoutEnd_areRefused() {
     StringBuilder doubling = new StringBuilder("WITH t0 AS (SELECT id FROM people)");
     for (int i = 0; i < 40; i++) {
@@ -412,6 +414,7 @@ class SqlTest {
 
   /** A class whose initialisation fails can't be used any more: these are the first to load any. */
   @Test
+  @Integration
   void deepStatements_doNoHarmToLaterOnes() throws Exception {
     withNewClasses(
         entry -> true,
@@ -487,6 +490,7 @@ class SqlTest {
   @ParameterizedTest
   @ValueSource(ints = {25, 63})
   @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  @Integration
   void joinOfManyTables_followsItsConditions(int count) {
     StringBuilder from = new StringBuilder("SELECT COUNT(*) FROM tasks t0");
     StringBuilder where = new StringBuilder(" WHERE TRUE");

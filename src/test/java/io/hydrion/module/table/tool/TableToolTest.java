@@ -8,6 +8,7 @@ import io.hydrion.LocalDeployment;
 import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.testing.CommandTest;
+import io.hydrion.testing.Integration;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -124,6 +125,7 @@ class TableToolTest {
   }
 
   @Test
+  @Integration
   void wrongLastRow_changesNothing() throws IOException {
     assertThat(load(LARGE + "x,y\n", "--type", "n=I32")).isOne();
     assertThat(keys()).isEqualTo(List.of());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import java.util.ArrayList;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Random commands, compared with naive lists of samples, bit for bit and across restarts. */
+@Integration
 class SeriesModelTest extends SeriesServers {
   private static final List<String> AGGREGATORS =
       List.of("sum", "avg", "min", "max", "range", "count", "first", "last", "p50");

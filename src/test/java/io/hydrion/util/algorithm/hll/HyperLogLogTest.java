@@ -2,6 +2,7 @@ package io.hydrion.util.algorithm.hll;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
@@ -75,6 +76,7 @@ class HyperLogLogTest {
   }
 
   @Test
+  @Integration
   void sparse_randomRegisters_asBytesAndDense() {
     for (int round = 0; round < 20; round++) {
       byte[] a = new byte[HEADROOM];

@@ -3,6 +3,7 @@ package io.hydrion.util.algorithm.regex;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.testing.Integration;
 import io.hydrion.testing.TestEffort;
 import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
@@ -88,6 +89,7 @@ class RegexTest {
 
   /** Where syntax and meaning are the same, Java's expressions find the same. */
   @Test
+  @Integration
   void randomExpression_matchesAsInJava() {
     long seed = TestSeed.get();
     Random random = new Random(seed);

@@ -55,6 +55,7 @@ class FullSyncWithoutMemoryTest {
 
   @ParameterizedTest
   @CsvSource({"-1, false", "0, false", "3000000, false", "3000000, true"})
+  @Integration
   void replica_getsEverything(long room, boolean isEncrypted, @TempDir Path other)
       throws IOException {
     Path key = other.resolve("key");
