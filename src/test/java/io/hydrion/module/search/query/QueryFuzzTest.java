@@ -19,6 +19,7 @@ import io.hydrion.testing.TestSeed;
 import io.hydrion.util.Bytes;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -77,6 +78,7 @@ class QueryFuzzTest {
   }
 
   @FuzzTest
+  @Tag("fuzz")
   void query(byte[] text) {
     run(Bytes.string(text), 1 + text.length % 2);
   }
