@@ -23,7 +23,7 @@ jobs:
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["run"]' ||
           '["nightly load lincheck speed", "nightly random", "nightly fuzz", "nightly soak kills histories",
-          "nightly tcl tcl-long tcl-engines tcl-tls"]') }}
+          "nightly container hosts compose", "nightly tcl tcl-long tcl-engines tcl-tls"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.command == 'run' && 60 || 360 }}
     container: # the scripts take their programs from Debian
@@ -41,11 +41,12 @@ jobs:
           java-version: 25
           cache: maven
       - run: git config --global --add safe.directory "$PWD" && .ci/${{ matrix.command }}
-      - if: failure()
+      - if: failure() || matrix.command != 'run'
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ strategy.job-index }}
           path: |
             target/ci
+            benchmarks/results/nightly.md
             src/test/resources/failed-seeds.txt
             src/test/resources/**/*Inputs
