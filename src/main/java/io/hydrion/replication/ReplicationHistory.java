@@ -3,6 +3,7 @@ package io.hydrion.replication;
 import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
+import static java.util.Objects.requireNonNullElse;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
@@ -280,7 +281,8 @@ public final class ReplicationHistory {
 
   /** Continues the stream with this server's own changes, under a new id. */
   synchronized void lead() {
-    ids = new Ids(newId.get(), ids.id, journal.offset());
+    // Until something is added to the loaded files, their id is the one that other servers know.
+    ids = new Ids(newId.get(), requireNonNullElse(restoredId(), ids.id), journal.offset());
     journal.lead();
   }
 

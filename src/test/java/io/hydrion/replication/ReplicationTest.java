@@ -447,6 +447,33 @@ public class ReplicationTest {
     }
   }
 
+  /** A node of a cluster does this when it was promoted just before it stopped. */
+  @Test
+  void restartedServer_thatFollowsInVainAndThenLeads_copiesNothing() throws Exception {
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    String[] settings = kept("aof");
+    try (RawSocket replica = new RawSocket(start(OWN))) {
+      try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings));
+          RawSocket client = new RawSocket(primary.port())) {
+        follow(replica, primary.port());
+        awaitLink(replica);
+        client.call("SET", "a", "1");
+        awaitSame(client, replica);
+        follow(replica, TestPorts.free()); // where nobody is
+      }
+      try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings));
+          RawSocket client = new RawSocket(primary.port())) {
+        follow(client, TestPorts.free());
+        assertThat(client.call("REPLICAOF", "NO", "ONE")).startsWith("+OK");
+        client.call("SET", "a", "2");
+        follow(replica, primary.port());
+        awaitLink(replica);
+        awaitSame(client, replica);
+        assertThat(info(client, "stats", "sync_full")).isEqualTo("0");
+      }
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"snapshot", "aof", "wal"})
   @Integration
