@@ -19,7 +19,6 @@ import org.junit.jupiter.api.Test;
 /** Streams are deleted, or leave and come back, and no file keeps what they had. */
 class PurgeTest {
   private final TestStore one = TestStore.open();
-  private final TestStore other = TestStore.open();
 
   PurgeTest() throws IOException {}
 
@@ -49,13 +48,20 @@ class PurgeTest {
 
   @Test
   void stream_movesBackAndForth_throughPurgesRestartsAndCopies() throws IOException {
-    long seed = TestSeed.get();
-    Random random = new Random(seed);
-    TestStore owner = one;
-    TestStore away = other;
+    Random random = new Random(TestSeed.get());
+    for (int round = 0; round < TestEffort.times(1); round++) {
+      moveBackAndForth(TestStore.open(), TestStore.open(), random);
+    }
+  }
+
+  /** Each move copies the stream's history, so a longer run would take cubic time. */
+  private static void moveBackAndForth(TestStore first, TestStore second, Random random)
+      throws IOException {
+    TestStore owner = first;
+    TestStore away = second;
     List<String> live = new ArrayList<>();
     int version = 0;
-    for (int i = 0; i < TestEffort.times(200); i++) {
+    for (int i = 0; i < 200; i++) {
       switch (random.nextInt(12)) {
         case 0 -> {
           move("s", owner, away);
@@ -68,7 +74,7 @@ class PurgeTest {
           assertThat(files(away)).doesNotContain("data of", "type-", "state");
         }
         case 2 -> owner.done(owner.store.purge());
-        case 3 -> restart(random.nextBoolean() ? one : other, random.nextBoolean());
+        case 3 -> restart(random.nextBoolean() ? first : second, random.nextBoolean());
         case 4 -> {
           owner.refusal(owner.store.delete("s", EventStore.ANY_VERSION));
           live.clear();
@@ -78,8 +84,7 @@ class PurgeTest {
                 owner.store.saveSnapshot("s", Math.max(0, version - 1), Bytes.of("state")));
         case 6 -> {
           TestStore copy = TestStore.open();
-          byte[] all = new StoreReplication(owner.store).records(0).bytes();
-          new StoreReplication(copy.store).applyRecords(all, 0, all.length, true);
+          owner.replicateTo(copy);
           assertThat(ids(copy, Selection.stream("s", 0))).isEqualTo(live);
           assertThat(copy.store.end()).isEqualTo(owner.store.end());
         }

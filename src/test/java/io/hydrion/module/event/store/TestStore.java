@@ -99,8 +99,12 @@ final class TestStore {
 
   /** Gives another store the records that it lacks, as to a replica. */
   void replicateTo(TestStore replica) throws IOException {
-    byte[] records = new StoreReplication(store).records(replica.store.end()).bytes();
-    new StoreReplication(replica.store).applyRecords(records, 0, records.length, true);
+    StoreReplication source = new StoreReplication(store);
+    for (StoreReplication.Records page = source.records(replica.store.end());
+        page.bytes().length > 0;
+        page = source.records(page.next())) {
+      new StoreReplication(replica.store).applyRecords(page.bytes(), 0, page.bytes().length, true);
+    }
   }
 
   /** Gives another store a stream, as when its slot moves. */
