@@ -113,17 +113,29 @@ public final class SimulatedProcess implements Clock {
     }
   }
 
-  /** Waits until a condition holds, which it checks so often; false if it does not in time. */
+  /**
+   * Waits until a condition holds, which it checks so often; false if it does not in time. Like a
+   * sync on a frozen disk, it ignores interrupts: an interrupted thread would never park, and so
+   * the simulated time would stand still.
+   */
   boolean await(BooleanSupplier condition, long periodNanos, long nanosMax) {
     long began = nanos();
-    while (!condition.getAsBoolean()) {
-      long left = nanosMax - (nanos() - began);
-      if (left <= 0) {
-        return false;
+    boolean isInterrupted = false;
+    try {
+      while (!condition.getAsBoolean()) {
+        long left = nanosMax - (nanos() - began);
+        if (left <= 0) {
+          return false;
+        }
+        isInterrupted |= Thread.interrupted();
+        park(Math.min(left, periodNanos));
       }
-      park(Math.min(left, periodNanos));
+      return true;
+    } finally {
+      if (isInterrupted) {
+        Thread.currentThread().interrupt();
+      }
     }
-    return true;
   }
 
   @Override
