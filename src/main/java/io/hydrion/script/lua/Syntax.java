@@ -237,7 +237,23 @@ public final class Syntax {
 
   /** Assigns values to targets, each a {@link Local}, {@link Outer}, {@link Global} or an index. */
   public record Assignment(List<Expression> targets, List<Expression> values, int line)
-      implements Statement {}
+      implements Statement {
+    /**
+     * Whether the table or the key of a target is read only when that target is assigned. Lua 5.1
+     * leaves a local variable in its register, where a call among the values may still change it,
+     * unless a later target is that variable.
+     *
+     * @param part the table or the key of the target with this index
+     */
+    public boolean isReadLate(int target, Expression part) {
+      return part instanceof Local local
+          && local.variable().captured
+          && targets.subList(target + 1, targets.size()).stream()
+              .noneMatch(
+                  later ->
+                      later instanceof Local other && other.variable().equals(local.variable()));
+    }
+  }
 
   public record CallStatement(Expression call) implements Statement {}
 

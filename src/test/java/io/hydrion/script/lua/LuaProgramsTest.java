@@ -36,4 +36,23 @@ class LuaProgramsTest {
   private static List<String> recorded(String name) {
     return LuaFiles.resource(name + ".txt").lines().toList();
   }
+
+  /** The expected lines are those of Lua 5.1. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void multipleAssignment_seesWhatACallDidToItsLocalTableAndKey(boolean isCompiled)
+      throws Exception {
+    String program =
+        """
+        local old, new = {}, {}
+        local t, k, a = old, 'x'
+        local function swap() t, k = new, 'y' return 1 end
+        a, t[k] = 0, swap()
+        print(old.x, new.y)
+        t, k = old, 'x'
+        t[k], t = swap(), nil
+        print(old.y)
+        """;
+    assertThat(LuaFiles.run(program, "=program", isCompiled)).containsExactly("nil\t1", "1");
+  }
 }

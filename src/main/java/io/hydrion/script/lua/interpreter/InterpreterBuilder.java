@@ -135,7 +135,10 @@ final class InterpreterBuilder {
 
   private StatementNode assignment(Syntax.Assignment s) {
     if (s.targets().size() > 1 || s.values().size() > 1) {
-      Target[] targets = s.targets().stream().map(t -> target(t, s.line())).toArray(Target[]::new);
+      Target[] targets = new Target[s.targets().size()];
+      for (int i = 0; i < targets.length; i++) {
+        targets[i] = target(s, i);
+      }
       return StatementNodes.setAll(targets, buildAll(s.values()));
     }
     Expression value = s.values().getFirst();
@@ -160,19 +163,30 @@ final class InterpreterBuilder {
     };
   }
 
-  private Target target(Expression target, int line) {
-    return switch (target) {
+  private Target target(Syntax.Assignment s, int index) {
+    int line = s.line();
+    return switch (s.targets().get(index)) {
       case Syntax.Local t -> new Target(t.variable().slot, t.variable().captured, -1, null);
       case Syntax.Outer t -> new Target(-1, false, t.index(), null);
       case Syntax.Global t -> {
         ExpressionNode name = AccessNodes.constant(t.name());
         Site site = site(line, (Operand) null);
         yield new Target(
-            -1, false, -1, new Target.Field(new AccessNodes.Environment(), name, site));
+            -1,
+            false,
+            -1,
+            new Target.Field(new AccessNodes.Environment(), false, name, false, site));
       }
       case Syntax.Index t -> {
         Site site = site(line, Operand.of(t.object()));
-        yield new Target(-1, false, -1, new Target.Field(build(t.object()), build(t.key()), site));
+        Target.Field field =
+            new Target.Field(
+                build(t.object()),
+                s.isReadLate(index, t.object()),
+                build(t.key()),
+                s.isReadLate(index, t.key()),
+                site);
+        yield new Target(-1, false, -1, field);
       }
       case Expression other -> throw new AssertionError(other);
     };

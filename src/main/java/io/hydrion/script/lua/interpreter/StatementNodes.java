@@ -126,7 +126,13 @@ final class StatementNodes {
 
   /** An assignment target: a local variable, an upvalue, or a field of an object. */
   record Target(int slot, boolean isCaptured, int upvalue, @Nullable Field field) {
-    record Field(ExpressionNode object, ExpressionNode key, Site site) {}
+    /** The flags mark local variables that are read again after the values. */
+    record Field(
+        ExpressionNode object,
+        boolean isObjectLate,
+        ExpressionNode key,
+        boolean isKeyLate,
+        Site site) {}
 
     void assign(@Nullable Object[] slots, LuaClosure closure, @Nullable Object value) {
       if (upvalue >= 0) {
@@ -162,7 +168,9 @@ final class StatementNodes {
           if (field == null) {
             targets[i].assign(slots, closure, value);
           } else {
-            field.site.setIndex(closure.state, places[2 * i], places[2 * i + 1], value);
+            Object object = field.isObjectLate ? field.object.eval(slots, closure) : places[2 * i];
+            Object key = field.isKeyLate ? field.key.eval(slots, closure) : places[2 * i + 1];
+            field.site.setIndex(closure.state, object, key, value);
           }
         }
         return Signal.DONE;

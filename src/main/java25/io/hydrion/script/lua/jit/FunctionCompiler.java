@@ -309,6 +309,15 @@ final class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
+  /** Pushes the table or the key of a target, which was saved in a slot before the values. */
+  private void targetPart(Syntax.Assignment s, int target, Expression part, int saved) {
+    if (s.isReadLate(target, part)) {
+      object(part);
+    } else {
+      code.aload(saved);
+    }
+  }
+
   /** Evaluates objects and keys, then the values, and assigns from the last target to the first. */
   private void assignAll(Syntax.Assignment s) {
     int size = s.targets().size();
@@ -331,7 +340,9 @@ final class FunctionCompiler extends ExpressionCompiler {
       Expression target = s.targets().get(i);
       if (target instanceof Syntax.Index t) {
         constant(site(s.line(), Operand.of(t.object())));
-        code.aload(state).aload(objects[i]).aload(keys[i]);
+        code.aload(state);
+        targetPart(s, i, t.object(), objects[i]);
+        targetPart(s, i, t.key(), keys[i]);
       } else if (target instanceof Syntax.Global t) {
         constant(site(s.line(), (Operand) null));
         code.aload(state);
