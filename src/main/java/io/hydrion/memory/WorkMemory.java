@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public final class WorkMemory {
   /*
    * The oldest request is admitted first, so that none starves. The others follow by size, so that a
-   * small one does not wait until each of a crowd of stalled senders has timed out.
+   * small one does not wait until many stalled senders have timed out one after another.
    *
    * A request may ask again while it holds memory, for its next argument or command, and so several
    * could wait for each other. They do not: all but the oldest stop when requests hold a quarter of
