@@ -1,7 +1,10 @@
 package io.hydrion.script.lua;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -239,19 +242,19 @@ public final class Syntax {
   public record Assignment(List<Expression> targets, List<Expression> values, int line)
       implements Statement {
     /**
-     * Whether the table or the key of a target is read only when that target is assigned. Lua 5.1
-     * leaves a local variable in its register, where a call among the values may still change it,
-     * unless a later target is that variable.
-     *
-     * @param part the table or the key of the target with this index
+     * Tells, given the index of a target and its table or key, whether that is read only when the
+     * target is assigned. Lua 5.1 leaves a local variable in its register, where a call among the
+     * values may still change it, unless a later target is that variable. Call this once for a
+     * statement: it looks at all targets.
      */
-    public boolean isReadLate(int target, Expression part) {
-      return part instanceof Local local
-          && local.variable().captured
-          && targets.subList(target + 1, targets.size()).stream()
-              .noneMatch(
-                  later ->
-                      later instanceof Local other && other.variable().equals(local.variable()));
+    public BiPredicate<Integer, Expression> lateReads() {
+      Map<Expression, Integer> lastAssigned = new HashMap<>();
+      for (int i = 0; i < targets.size(); i++) {
+        if (isCaptured(targets.get(i))) {
+          lastAssigned.put(targets.get(i), i);
+        }
+      }
+      return (target, part) -> isCaptured(part) && lastAssigned.getOrDefault(part, -1) < target;
     }
   }
 

@@ -16,6 +16,7 @@ import io.hydrion.script.lua.interpreter.StatementNodes.Target;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Makes the nodes of a function from its syntax tree. */
@@ -135,9 +136,10 @@ final class InterpreterBuilder {
 
   private StatementNode assignment(Syntax.Assignment s) {
     if (s.targets().size() > 1 || s.values().size() > 1) {
+      BiPredicate<Integer, Expression> isReadLate = s.lateReads();
       Target[] targets = new Target[s.targets().size()];
       for (int i = 0; i < targets.length; i++) {
-        targets[i] = target(s, i);
+        targets[i] = target(s, i, isReadLate);
       }
       return StatementNodes.setAll(targets, buildAll(s.values()));
     }
@@ -163,7 +165,8 @@ final class InterpreterBuilder {
     };
   }
 
-  private Target target(Syntax.Assignment s, int index) {
+  private Target target(
+      Syntax.Assignment s, int index, BiPredicate<Integer, Expression> isReadLate) {
     int line = s.line();
     return switch (s.targets().get(index)) {
       case Syntax.Local t -> new Target(t.variable().slot, t.variable().captured, -1, null);
@@ -182,9 +185,9 @@ final class InterpreterBuilder {
         Target.Field field =
             new Target.Field(
                 build(t.object()),
-                s.isReadLate(index, t.object()),
+                isReadLate.test(index, t.object()),
                 build(t.key()),
-                s.isReadLate(index, t.key()),
+                isReadLate.test(index, t.key()),
                 site);
         yield new Target(-1, false, -1, field);
       }

@@ -19,6 +19,7 @@ import java.lang.classfile.Label;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -310,8 +311,8 @@ final class FunctionCompiler extends ExpressionCompiler {
   }
 
   /** Pushes the table or the key of a target, which was saved in a slot before the values. */
-  private void targetPart(Syntax.Assignment s, int target, Expression part, int saved) {
-    if (s.isReadLate(target, part)) {
+  private void targetPart(Expression part, boolean isReadLate, int saved) {
+    if (isReadLate) {
       object(part);
     } else {
       code.aload(saved);
@@ -321,6 +322,7 @@ final class FunctionCompiler extends ExpressionCompiler {
   /** Evaluates objects and keys, then the values, and assigns from the last target to the first. */
   private void assignAll(Syntax.Assignment s) {
     int size = s.targets().size();
+    BiPredicate<Integer, Expression> isReadLate = s.lateReads();
     int[] objects = new int[size];
     int[] keys = new int[size];
     for (int i = 0; i < size; i++) {
@@ -341,8 +343,8 @@ final class FunctionCompiler extends ExpressionCompiler {
       if (target instanceof Syntax.Index t) {
         constant(site(s.line(), Operand.of(t.object())));
         code.aload(state);
-        targetPart(s, i, t.object(), objects[i]);
-        targetPart(s, i, t.key(), keys[i]);
+        targetPart(t.object(), isReadLate.test(i, t.object()), objects[i]);
+        targetPart(t.key(), isReadLate.test(i, t.key()), keys[i]);
       } else if (target instanceof Syntax.Global t) {
         constant(site(s.line(), (Operand) null));
         code.aload(state);
